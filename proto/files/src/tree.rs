@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use granit_parser::{Event, Marker, Parser, ScalarStyle, Span, StrInput};
-use only1mcp_yaml::{KEY_CHARS_MAX, VALUE_BYTES, mask_controls, unmask_controls, with_hint};
+use only1mcp_yaml::{KEY_CHARS_MAX, VALUE_BYTES, find_ambiguity, mask_controls, unmask_controls, with_hint};
 
 use crate::bounds::Bounds;
 use crate::error::{FileError, Position};
@@ -89,11 +89,6 @@ fn position(marker: Marker) -> Position {
     Position { line: marker.line(), column: marker.col().saturating_add(1) }
 }
 
-fn begins_like_json(text: &str) -> bool {
-    let inside = text.trim_start_matches(|c: char| matches!(c, '{' | '[') || c.is_whitespace());
-    text.starts_with(['{', '[']) && inside.starts_with(['"', '/'])
-}
-
 /// Returns the documents of a text.
 pub(crate) fn parse(file: &str, text: &str, bounds: Bounds) -> Result<Vec<Node>, FileError> {
     let masked = mask_controls(text);
@@ -101,23 +96,22 @@ pub(crate) fn parse(file: &str, text: &str, bounds: Bounds) -> Result<Vec<Node>,
     let mut builder = Builder {
         file,
         events: Parser::new_from_str_with_options(&masked, options),
-        text: &masked,
-        is_json: false,
         bounds,
         values: 0,
         bytes: 0,
         copied_bytes: 0,
         anchors: BTreeMap::new(),
     };
-    builder.documents().map_err(|fault| FileError { problem: with_hint(text, &fault.problem), ..fault })
+    let documents = match find_ambiguity(text) {
+        Some((at, problem)) => Err(builder.fault(position(at), problem)),
+        None => builder.documents(),
+    };
+    documents.map_err(|fault| FileError { problem: with_hint(text, &fault.problem), ..fault })
 }
 
 struct Builder<'t> {
     file: &'t str,
     events: Parser<'t, StrInput<'t>>,
-    text: &'t str,
-    /// Whether the current document begins like JSON.
-    is_json: bool,
     bounds: Bounds,
     values: usize,
     /// The size of the tree so far.
@@ -134,12 +128,7 @@ impl<'t> Builder<'t> {
         loop {
             match self.next()? {
                 (Event::StreamEnd { .. }, _) => break,
-                (event, span) if event.is_node() => {
-                    let rest = span.start.byte_offset().and_then(|start| self.text.get(start..));
-                    self.is_json = rest.is_some_and(begins_like_json);
-                    documents.push(self.node(event, span, 0)?);
-                    self.is_json = false;
-                }
+                (event, span) if event.is_node() => documents.push(self.node(event, span, 0)?),
                 _ => {}
             }
         }
@@ -152,28 +141,10 @@ impl<'t> Builder<'t> {
     }
 
     fn next(&mut self) -> Result<(Event<'t>, Span), FileError> {
-        let (event, span) = match self.events.next() {
-            Some(Ok(parsed)) => parsed,
-            Some(Err(error)) => {
-                let problem = format!("is not valid YAML or JSON: {}", error.info());
-                return Err(self.fault(position(*error.marker()), problem));
-            }
-            None => (Event::stream_end(), Span::default()),
-        };
-        // Dropping the tag would leave another value than the author wrote.
-        if event.tag().is_some_and(|tag| !tag.is_yaml_core_schema()) {
-            let problem = "has a YAML tag, which files do not support: quote a text that begins with `!`";
-            return Err(self.fault(position(span.start), problem));
-        }
-        // YAML would take a comment, or two values without a comma, for one text.
-        if let Event::Scalar { value, style: ScalarStyle::Plain { .. }, .. } = &event
-            && self.is_json
-            && (value.contains(['/', '"']) || value.contains(char::is_whitespace))
-        {
-            let problem = "is not valid JSON: remove the comment, add the missing comma, or quote the text";
-            return Err(self.fault(position(span.start), problem));
-        }
-        Ok((event, span))
+        let next = self.events.next().unwrap_or_else(|| Ok((Event::stream_end(), Span::default())));
+        next.map_err(|error| {
+            self.fault(position(*error.marker()), format!("is not valid YAML or JSON: {}", error.info()))
+        })
     }
 
     fn count(&mut self, more: usize, at: Position) -> Result<(), FileError> {

@@ -4,12 +4,16 @@ use serde::de::DeserializeOwned;
 use serde_path_to_error::{Deserializer, Track};
 use serde_saphyr::{Error, with_deserializer_from_str_with_options};
 
+use crate::ambiguity::find_ambiguity;
 use crate::parser::{message, options};
 
 /// Parses YAML or JSON. Generators write `5000.0` for an integer and `null` for an empty collection, so both are accepted.
 ///
 /// Errors: a message with the field, the line and the column.
 pub fn from_str<T: DeserializeOwned>(text: &str) -> Result<T, String> {
+    if let Some((at, problem)) = find_ambiguity(text) {
+        return Err(format!("line {}, column {} {problem}", at.line(), at.col() + 1));
+    }
     let mut text = text.to_owned();
     loop {
         let mut track = Track::new();

@@ -102,7 +102,10 @@ mod tests {
             format!("0.{}", "1".repeat(1 << 20)),
             megabyte,
         ] {
-            let error = crate::from_str::<de::IgnoredAny>(&repeated(&value, 65)).unwrap_err();
+            let text = repeated(&value, 65);
+            let error =
+                serde_saphyr::from_str_with_options::<de::IgnoredAny>(&text, options(&text)).unwrap_err();
+            let error = message(&text, &error);
             assert!(error.ends_with(TOO_LARGE), "{value:.9}: {error:.99}");
         }
     }
