@@ -2,6 +2,7 @@
 
 use std::fs::File;
 use std::io::BufReader;
+use std::io::Write as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -122,14 +123,16 @@ impl From<ExportError> for Failure {
 pub fn run(args: AuditArgs) -> ExitCode {
     let AuditCommand::Verify(args) = args.command;
     let json = args.json || args.output == "json";
+    // The exit code has the result, also if a reader such as `head` has closed the pipe.
+    let print = |text: String| writeln!(std::io::stdout(), "{text}").unwrap_or_default();
     match check(*args) {
         Ok((record, words)) => {
-            println!("{}", if json { record.to_string() } else { words });
+            print(if json { record.to_string() } else { words });
             ExitCode::SUCCESS
         }
         Err(Failure::Fault { code, detail }) => {
             if json {
-                println!("{}", json!({"valid": false, "code": code, "fault": detail}));
+                print(json!({"valid": false, "code": code, "fault": detail}).to_string());
             }
             eprintln!("not valid: {detail} ({code})");
             ExitCode::FAILURE
