@@ -6,10 +6,10 @@ use std::ops::ControlFlow;
 use datafusion::common::{plan_datafusion_err, plan_err};
 use datafusion::error::Result;
 
-use datafusion::sql::sqlparser::ast::{self, Query, Select, Value, ValueWithSpan, VisitMut as _, VisitorMut};
-use datafusion::sql::sqlparser::dialect::PostgreSqlDialect;
-use datafusion::sql::sqlparser::parser::{Parser, ParserError};
-use datafusion::sql::sqlparser::tokenizer::{Token, TokenWithSpan, Tokenizer};
+use sqlparser::ast::{self, Query, Select, Value, ValueWithSpan, VisitMut as _, VisitorMut};
+use sqlparser::dialect::PostgreSqlDialect;
+use sqlparser::parser::{Parser, ParserError};
+use sqlparser::tokenizer::{Token, TokenWithSpan, Tokenizer};
 
 const NOT_SELECT: &str = "a query must be exactly one SELECT statement";
 

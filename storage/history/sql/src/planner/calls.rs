@@ -3,9 +3,9 @@
 use datafusion::common::plan_err;
 use datafusion::common::tree_node::TreeNode as _;
 use datafusion::error::Result;
-use datafusion::logical_expr::expr::WindowFunctionParams;
+use datafusion::logical_expr::expr::{NullTreatment, WindowFunctionParams};
 use datafusion::logical_expr::{Expr, JoinType, LogicalPlan, lit};
-use datafusion::sql::sqlparser::ast::{
+use sqlparser::ast::{
     self, DuplicateTreatment, Function, FunctionArg, FunctionArgExpr, FunctionArgumentClause,
     FunctionArguments, OrderByExpr,
 };
@@ -42,12 +42,13 @@ impl Scope<'_> {
             window: call.over.as_ref().map(|over| self.window(over)).transpose()?,
         };
         let is_plain = !is_distinct && order.is_empty() && call.filter.is_none();
+        let null_treatment = call.null_treatment.map(|treatment| match treatment {
+            ast::NullTreatment::IgnoreNulls => NullTreatment::IgnoreNulls,
+            ast::NullTreatment::RespectNulls => NullTreatment::RespectNulls,
+        });
         if let Some(window) = clauses.window.clone().filter(|_| is_plain)
-            && let Some(value) = windows::function(
-                &name,
-                &arguments,
-                &WindowFunctionParams { null_treatment: call.null_treatment.map(Into::into), ..window },
-            )?
+            && let Some(value) =
+                windows::function(&name, &arguments, &WindowFunctionParams { null_treatment, ..window })?
         {
             return Ok(value);
         }

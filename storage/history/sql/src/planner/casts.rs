@@ -1,7 +1,7 @@
 //! The names of types, and the limits that a cast may add to them.
 
 use datafusion::error::Result;
-use datafusion::sql::sqlparser::ast::{self, DataType};
+use sqlparser::ast::{self, DataType};
 
 use crate::errors::{fit, unsupported};
 use crate::functions::{Typed, call, casts, scalar};

@@ -2,7 +2,7 @@
 
 use datafusion::error::Result;
 use datafusion::logical_expr::{Operator, lit};
-use datafusion::sql::sqlparser::ast::{
+use sqlparser::ast::{
     AccessExpr, CaseWhen, CastKind, CeilFloorKind, DataType, DateTimeField, Expr, Subscript, TrimWhereField,
     Value,
 };

@@ -5,7 +5,7 @@ use datafusion::common::tree_node::{Transformed, TreeNode as _};
 use datafusion::error::Result;
 use datafusion::functions_aggregate::expr_fn::{count, first_value};
 use datafusion::logical_expr::{Aggregate, Expr, GroupingSet, ident, lit, when};
-use datafusion::sql::sqlparser::ast::{self, GroupByExpr};
+use sqlparser::ast::{self, GroupByExpr};
 
 use super::relation::{Columns, Item, Relation, contains, has_subquery, is_subquery};
 use super::scope::{Scope, name};

@@ -3,7 +3,7 @@
 use datafusion::common::plan_err;
 use datafusion::error::Result;
 use datafusion::logical_expr::{Expr, Operator, lit, when};
-use datafusion::sql::sqlparser::ast::{BinaryOperator, Expr as Sql, UnaryOperator, Value, ValueWithSpan};
+use sqlparser::ast::{BinaryOperator, Expr as Sql, UnaryOperator, Value, ValueWithSpan};
 
 use super::expressions::number;
 use super::relation::{contains, has_subquery};

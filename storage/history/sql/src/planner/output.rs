@@ -5,8 +5,8 @@ use std::sync::Arc;
 use datafusion::arrow::datatypes::DataType;
 use datafusion::error::Result;
 use datafusion::logical_expr::{Expr, LogicalPlan, cast};
-use datafusion::sql::sqlparser::ast::Query;
 use only1mcp_tables::protocol::{Header, ResultColumn};
+use sqlparser::ast::Query;
 
 use super::relation::Item;
 use super::scope::{Planner, Scope};

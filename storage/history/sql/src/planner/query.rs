@@ -4,9 +4,7 @@ use datafusion::common::plan_err;
 use datafusion::error::Result;
 use datafusion::functions_window::rank::rank_udwf;
 use datafusion::logical_expr::{Expr, SortExpr, lit};
-use datafusion::sql::sqlparser::ast::{
-    self, LimitClause, OrderBy, OrderByExpr, OrderByKind, OrderBySort, Query, SetExpr,
-};
+use sqlparser::ast::{self, LimitClause, OrderBy, OrderByExpr, OrderByKind, OrderBySort, Query, SetExpr};
 
 use super::relation::Relation;
 use super::scope::{NamedQuery, Scope, find, name};

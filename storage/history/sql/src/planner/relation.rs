@@ -4,7 +4,7 @@ use datafusion::common::tree_node::{Transformed, TreeNode as _, TreeNodeRecursio
 use datafusion::common::{Column, plan_err};
 use datafusion::error::Result;
 use datafusion::logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, SortExpr, ident};
-use datafusion::sql::sqlparser::ast::TableAlias;
+use sqlparser::ast::TableAlias;
 
 use super::scope::{Scope, name};
 use crate::functions::Typed;

@@ -7,7 +7,7 @@ use datafusion::common::plan_err;
 use datafusion::common::tree_node::{Transformed, TreeNode as _};
 use datafusion::error::Result;
 use datafusion::logical_expr::{Expr, ExprSchemable as _};
-use datafusion::sql::sqlparser::ast::{Ident, NamedWindowDefinition, ObjectName};
+use sqlparser::ast::{Ident, NamedWindowDefinition, ObjectName};
 
 use super::relation::{Item, Relation};
 use crate::channel::Channel;

@@ -3,7 +3,7 @@
 use datafusion::common::plan_err;
 use datafusion::error::Result;
 use datafusion::logical_expr::{Expr, SortExpr};
-use datafusion::sql::sqlparser::ast::{
+use sqlparser::ast::{
     self, Distinct, OrderByExpr, Select, SelectFlavor, SelectItem, SelectItemQualifiedWildcardKind,
 };
 

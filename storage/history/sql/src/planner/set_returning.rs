@@ -3,7 +3,7 @@
 use datafusion::common::{Column, NullHandling, UnnestOptions};
 use datafusion::error::Result;
 use datafusion::logical_expr::{Expr, JoinType, LogicalPlanBuilder, lit};
-use datafusion::sql::sqlparser::ast::{FunctionArg, FunctionArgExpr, JoinConstraint, TableFactor};
+use sqlparser::ast::{FunctionArg, FunctionArgExpr, JoinConstraint, TableFactor};
 
 use super::relation::{Columns, Item, Relation};
 use super::scope::{Scope, name, object_name};

@@ -4,7 +4,7 @@ use datafusion::common::plan_err;
 use datafusion::error::Result;
 use datafusion::functions_window::row_number::row_number_udwf;
 use datafusion::logical_expr::{Expr, JoinType, LogicalPlanBuilder, Operator, binary_expr, ident};
-use datafusion::sql::sqlparser::ast::{SetOperator, SetQuantifier, Values};
+use sqlparser::ast::{SetOperator, SetQuantifier, Values};
 
 use super::relation::{Item, Relation, has_subquery};
 use super::scope::{Scope, find};

@@ -10,7 +10,7 @@ use datafusion::logical_expr::{
     Expr, Limit, LogicalPlan, LogicalPlanBuilder, Operator, Subquery, binary_expr, lit, when,
 };
 use datafusion::scalar::ScalarValue;
-use datafusion::sql::sqlparser::ast::Query;
+use sqlparser::ast::Query;
 
 use super::correlation::{self, is_correlated};
 use super::operators::compare_rows;

@@ -8,9 +8,7 @@ use datafusion::functions_window::all_default_window_functions;
 use datafusion::logical_expr::expr::{WindowFunction, WindowFunctionParams};
 use datafusion::logical_expr::{Expr, SortExpr, WindowFrame, WindowFrameBound, WindowFrameUnits, WindowUDF};
 use datafusion::scalar::ScalarValue;
-use datafusion::sql::sqlparser::ast::{
-    self, Ident, NamedWindowDefinition, NamedWindowExpr, WindowSpec, WindowType,
-};
+use sqlparser::ast::{self, Ident, NamedWindowDefinition, NamedWindowExpr, WindowSpec, WindowType};
 
 use super::grouping::unique;
 use super::query::sort_keys;
@@ -32,10 +30,12 @@ impl Scope<'_> {
         let window_frame = match &spec.window_frame {
             None => WindowFrame::new((!order_by.is_empty()).then_some(false)),
             Some(frame) => {
-                let (units, end) = (
-                    frame.units.into(),
-                    frame.end_bound.as_ref().unwrap_or(&ast::WindowFrameBound::CurrentRow),
-                );
+                let units = match frame.units {
+                    ast::WindowFrameUnits::Rows => WindowFrameUnits::Rows,
+                    ast::WindowFrameUnits::Range => WindowFrameUnits::Range,
+                    ast::WindowFrameUnits::Groups => WindowFrameUnits::Groups,
+                };
+                let end = frame.end_bound.as_ref().unwrap_or(&ast::WindowFrameBound::CurrentRow);
                 if matches!(
                     (&frame.start_bound, end),
                     (ast::WindowFrameBound::Following(None), _) | (_, ast::WindowFrameBound::Preceding(None))

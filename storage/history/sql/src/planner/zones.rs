@@ -2,7 +2,7 @@
 //! PostgreSQL shifts a `timestamptz` the other way. That form is the local time where it makes days, and else an error.
 
 use datafusion::error::Result;
-use datafusion::sql::sqlparser::ast::Expr;
+use sqlparser::ast::Expr;
 
 use super::scope::Scope;
 use crate::errors::unsupported;
