@@ -9,43 +9,58 @@ use super::crates::PRODUCT;
 use crate::shared_build::unit_graph;
 use crate::workspace::{list, text_of};
 
-/// The settings of the binary, and the names of the unoptimized crates that are linked into it.
-fn resolve(profile: &str) -> (Value, Vec<String>) {
-    let graph = unit_graph(&["build", "-p", PRODUCT, "--bins", "--profile", profile]).unwrap();
-    let index = |value: &Value| usize::try_from(value.as_u64().unwrap()).unwrap();
-    let root = index(&graph["roots"][0]);
-    let (mut linked, mut pending) = (BTreeMap::new(), vec![root]);
+/// Every call runs through these crates and their dependencies.
+const CALL_PATH: [&str; 4] =
+    ["only1mcp_gateway", "only1mcp_models", "only1mcp_enforcer", "only1mcp_consensus"];
+
+fn index(value: &Value) -> usize {
+    usize::try_from(value.as_u64().unwrap()).unwrap()
+}
+
+/// Returns the optimization level of each crate that is linked into the units at `pending`, by name.
+fn levels(graph: &Value, mut pending: Vec<usize>) -> Vec<(String, String)> {
+    let mut linked = BTreeMap::new();
     while let Some(at) = pending.pop() {
         let unit = &graph["units"][at];
         let runs_at_build_time =
             list(&unit["target"], "kind").any(|kind| kind == "proc-macro" || kind == "custom-build");
-        if !runs_at_build_time && linked.insert(at, unit).is_none() {
+        let level = (text_of(&unit["target"], "name"), text_of(&unit["profile"], "opt_level"));
+        if !runs_at_build_time && linked.insert(at, level).is_none() {
             pending.extend(list(unit, "dependencies").map(|dependency| index(&dependency["index"])));
         }
     }
     assert!(linked.len() > 100, "only {} crates were found", linked.len());
-    let unoptimized = linked.values().filter(|unit| unit["profile"]["opt_level"] != "2");
-    let names = unoptimized.map(|unit| text_of(&unit["target"], "name")).collect();
-    (graph["units"][root]["profile"].clone(), names)
+    linked.into_values().collect()
 }
 
-fn is_stripped(binary: &Value) -> bool {
-    binary["strip"]["resolved"]["Named"] == "symbols"
+/// Checks what both profiles have in common, and returns the settings of the binary.
+fn check(profile: &str) -> Value {
+    let graph = unit_graph(&["build", "-p", PRODUCT, "--bins", "--profile", profile]).unwrap();
+    let root = index(&graph["roots"][0]);
+    let binary = graph["units"][root]["profile"].clone();
+    assert_eq!(binary["strip"]["resolved"]["Named"], "symbols");
+    for (name, level) in levels(&graph, vec![root]) {
+        assert!(["2", "s", "z"].contains(&&*level), "{name} has the level {level}");
+    }
+    let units = list(&graph, "units").enumerate();
+    let call_path = units.filter(|(_, unit)| CALL_PATH.contains(&&*text_of(&unit["target"], "name")));
+    let call_path: Vec<usize> = call_path.map(|(at, _)| at).collect();
+    assert_eq!(call_path.len(), CALL_PATH.len());
+    for (name, level) in levels(&graph, call_path) {
+        // The AWS SDK only wraps and unwraps keys.
+        assert!(level == "2" || name.starts_with("aws_"), "{name} has the level {level}");
+    }
+    binary
 }
 
 #[test]
-fn release_is_stripped_and_fully_optimized() {
-    let (binary, unoptimized) = resolve("release");
-    assert!(is_stripped(&binary), "{binary}");
-    assert_eq!(unoptimized, [""; 0]);
+fn release_is_stripped_and_optimizes_calls_for_speed() {
+    check("release");
 }
 
 #[test]
-fn extended_dist_is_stripped_and_fully_optimized_with_lto() {
-    let (binary, unoptimized) = resolve(PROFILE);
-    assert!(is_stripped(&binary), "{binary}");
-    assert_eq!(binary["lto"], "thin");
-    assert_eq!(unoptimized, [""; 0]);
+fn extended_dist_is_stripped_and_optimizes_calls_for_speed_with_lto() {
+    assert_eq!(check(PROFILE)["lto"], "thin");
 }
 
 #[test]
