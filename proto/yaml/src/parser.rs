@@ -15,6 +15,13 @@ pub const TOO_LARGE: &str =
 /// YAML allows 1,024, but JSON has no such limit.
 pub const KEY_CHARS_MAX: usize = 64 << 10;
 const DEPTH_MAX: usize = 128;
+/// The deserializer recurses, and needs about 17 KB for each level in a debug build. That can exceed the stack of a node's thread.
+const STACK_BYTES: usize = DEPTH_MAX * (64 << 10);
+
+/// Runs the deserializer on a stack that holds the deepest document.
+pub(crate) fn with_stack<T>(deserialize: impl FnOnce() -> T) -> T {
+    stacker::grow(STACK_BYTES, deserialize)
+}
 
 /// Only what aliases copy is bounded here. The caller has bounded the text.
 pub(crate) fn options(text: &str) -> Options {

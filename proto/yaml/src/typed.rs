@@ -5,7 +5,7 @@ use serde_path_to_error::{Deserializer, Track};
 use serde_saphyr::{Error, with_deserializer_from_str_with_options};
 
 use crate::ambiguity::find_ambiguity;
-use crate::parser::{message, options};
+use crate::parser::{message, options, with_stack};
 
 /// Parses YAML or JSON. Generators write `5000.0` for an integer and `null` for an empty collection, so both are accepted.
 ///
@@ -17,8 +17,10 @@ pub fn from_str<T: DeserializeOwned>(text: &str) -> Result<T, String> {
     let mut text = text.to_owned();
     loop {
         let mut track = Track::new();
-        let parsed = with_deserializer_from_str_with_options(&text, options(&text), |yaml| {
-            T::deserialize(Deserializer::new(yaml, &mut track))
+        let parsed = with_stack(|| {
+            with_deserializer_from_str_with_options(&text, options(&text), |yaml| {
+                T::deserialize(Deserializer::new(yaml, &mut track))
+            })
         });
         let error = match parsed {
             Ok(value) => return Ok(value),

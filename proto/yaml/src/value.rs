@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 use serde_saphyr::{DuplicateKeyPolicy, Options};
 
 use crate::controls::{mask_controls, unmask_controls};
-use crate::parser::{message, options};
+use crate::parser::{message, options, with_stack};
 
 /// A key must not repeat, and `!tag value` becomes `{"tag": value}`. Errors: a message that quotes no value.
 pub fn to_value(text: &str) -> Result<Value, String> {
@@ -23,7 +23,7 @@ pub fn to_value_leniently(text: &str) -> Result<Value, String> {
 }
 
 fn parse(text: &str, options: Options) -> Result<Value, String> {
-    let parsed = serde_saphyr::from_str_with_options(&mask_controls(text), options);
+    let parsed = with_stack(|| serde_saphyr::from_str_with_options(&mask_controls(text), options));
     parsed.map(|Json(value)| value).map_err(|error| message(text, &error))
 }
 
@@ -107,6 +107,19 @@ mod tests {
                 serde_saphyr::from_str_with_options::<de::IgnoredAny>(&text, options(&text)).unwrap_err();
             let error = message(&text, &error);
             assert!(error.ends_with(TOO_LARGE), "{value:.9}: {error:.99}");
+        }
+    }
+
+    #[test]
+    fn depth_is_bounded_on_both_sides_whatever_stack_the_caller_has_left() {
+        let read = |depth: usize| {
+            let text = format!("{}1{}", "{a: ".repeat(depth), "}".repeat(depth));
+            let both = move || [to_value(&text), crate::from_str(&text)].map(|read| read.map(drop));
+            std::thread::Builder::new().stack_size(256 << 10).spawn(both).unwrap().join().unwrap()
+        };
+        assert_eq!(read(128), [Ok(()), Ok(())]);
+        for error in read(129).map(Result::unwrap_err) {
+            assert!(error.ends_with("it is nested deeper than 128 levels"), "{error}");
         }
     }
 
