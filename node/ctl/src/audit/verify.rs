@@ -2,7 +2,6 @@
 
 use std::fs::File;
 use std::io::BufReader;
-use std::io::Write as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -20,7 +19,7 @@ use serde_json::{Value, json};
 use super::progress::{Progress, cannot_resume, read_state, remove_state, write_state};
 use super::prove::read_receipt;
 use super::verify_pack::{self, Directory};
-use crate::statement;
+use crate::{output, statement};
 
 /// Events between two looks at the clock.
 pub(super) const STEP_EVENTS: u64 = 4_096;
@@ -123,16 +122,14 @@ impl From<ExportError> for Failure {
 pub fn run(args: AuditArgs) -> ExitCode {
     let AuditCommand::Verify(args) = args.command;
     let json = args.json || args.output == "json";
-    // The exit code has the result, also if a reader such as `head` has closed the pipe.
-    let print = |text: String| writeln!(std::io::stdout(), "{text}").unwrap_or_default();
-    match check(*args) {
-        Ok((record, words)) => {
-            print(if json { record.to_string() } else { words });
-            ExitCode::SUCCESS
-        }
+    let printed = check(*args)
+        .and_then(|(record, words)| Ok(output::line(&if json { record.to_string() } else { words })?));
+    match printed {
+        Ok(()) => ExitCode::SUCCESS,
         Err(Failure::Fault { code, detail }) => {
             if json {
-                print(json!({"valid": false, "code": code, "fault": detail}).to_string());
+                // The exit code reports a failure either way.
+                _ = output::line(&json!({"valid": false, "code": code, "fault": detail}).to_string());
             }
             eprintln!("not valid: {detail} ({code})");
             ExitCode::FAILURE
