@@ -1,6 +1,6 @@
 //! Adds up the rows of a bill by the name of what they charge for.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::num::NonZeroU128;
 use std::ops::RangeInclusive;
 
@@ -13,9 +13,12 @@ use crate::columns::Columns;
 use crate::currency::Converter;
 use crate::date::{self, DateOrder};
 use crate::discount::Discounts;
-use crate::item::Item;
+use crate::item::{Item, Role};
 use crate::table::{cell, decode, quoted};
-use crate::total::{check_totals, is_total};
+use crate::total::{Sums, check_totals, is_total};
+
+/// The most rows between a net and a gross total that are taken for taxes.
+const TAX_ROWS_MAX: usize = 16;
 
 #[derive(Clone, Debug)]
 pub struct ReadOptions {
@@ -62,7 +65,7 @@ pub struct Layout {
     pub cost_column: String,
     pub date_column: Option<String>,
     pub currency_column: Option<String>,
-    /// `None` if nothing names it. Without an exchange rate, the amounts were then taken for USD.
+    /// `None` if the bill has only `$`, or an exchange rate was given.
     pub currency: Option<String>,
 }
 
@@ -79,7 +82,7 @@ impl Bill {
     pub fn read(bytes: &[u8], options: &ReadOptions) -> Result<Self, BillError> {
         let text = decode(bytes, options.bytes_max)?;
         let columns = Columns::find(&text, options)?;
-        let charges = || columns.body().filter(|row| is_charge(row, &columns));
+        let charges = || columns.body().filter(|row| !is_remark(row, &columns) && !is_total(row, &columns));
         let decimals = options.decimal.map_or(vec!['.', ','], |decimal| vec![decimal]);
         let mut decimals = possible(decimals, charges(), |row, decimal| {
             amount::parse(cell(row, columns.cost), decimal).is_some()
@@ -97,10 +100,11 @@ impl Bill {
             }
         }
         let (mut bill, mut converter) = (Self::default(), Converter::new(&columns, options));
-        let (mut of_all_rows, discounts) =
-            (0_i128, Discounts::find(&columns).filter(|_| options.cost_column.is_none()));
-        for row in charges() {
-            check_shape(&row, &columns)?;
+        let (mut sums, discounts) =
+            (Sums::default(), Discounts::find(&columns).filter(|_| options.cost_column.is_none()));
+        // The last charges, which a total may yet show to be taxes. `None`: outside the period.
+        let mut recent: VecDeque<Option<(Item, PicoUsd)>> = VecDeque::new();
+        for row in columns.body().filter(|row| !is_remark(row, &columns)) {
             let parse = |text: &str| {
                 agreed(&decimals, |decimal| amount::parse(text, decimal)).map_err(|is_ambiguous| {
                     let problem = match is_ambiguous {
@@ -110,24 +114,41 @@ impl Bill {
                     BillError::at(&row, format!("{} {problem}", quoted(text)))
                 })
             };
+            if is_total(&row, &columns) {
+                if let Ok(total) = parse(cell(&row, columns.cost)) {
+                    mark_taxes(&mut recent, sums.close(total));
+                }
+                continue;
+            }
+            check_shape(&row, &columns)?;
             let mut amount = parse(cell(&row, columns.cost))?;
-            of_all_rows = of_all_rows.saturating_add(amount);
+            let role = sums.add(&row, &columns, amount);
+            if role == Role::Total {
+                mark_taxes(&mut recent, sums.close(amount));
+            }
             if let Some(discounts) = &discounts {
                 let amounts = discounts.amounts(&row, columns.cost);
                 amount = amounts
                     .iter()
                     .try_fold(0_i128, |sum, text| parse(text).map(|one| sum.saturating_add(one)))?;
             }
-            if !is_in_period(&row, &columns, &orders, options)? {
-                bill.rows_outside_period += 1;
-                continue;
+            // The label of a total or a tax may stand in the date's column.
+            let is_inside = match is_in_period(&row, &columns, &orders, options) {
+                Err(_) if role != Role::Charge => true,
+                is_inside => is_inside?,
+            };
+            let counted = if is_inside { &mut bill.rows } else { &mut bill.rows_outside_period };
+            *counted += u64::from(role != Role::Total);
+            let item = || Ok((Item::of(&row, &columns, role), converter.in_usd(&row, amount)?));
+            let mut item: Option<(Item, PicoUsd)> = is_inside.then(item).transpose()?;
+            if role == Role::Charge {
+                recent.push_back(item);
+                item = if recent.len() > TAX_ROWS_MAX { recent.pop_front().flatten() } else { None };
             }
-            let amount = converter.in_usd(&row, amount)?;
-            let sum = bill.items.entry(Item::of(&row, &columns)).or_default();
-            *sum = sum.checked_add(amount).map_err(|error| BillError::at(&row, error.to_string()))?;
-            bill.rows += 1;
+            bill.add(item)?;
         }
-        check_totals(&columns, &decimals, of_all_rows, bill.rows + bill.rows_outside_period)?;
+        recent.into_iter().try_for_each(|item| bill.add(item))?;
+        check_totals(&columns, &decimals, &sums)?;
         match (bill.rows, bill.rows_outside_period) {
             (0, 0) => Err(BillError::whole("it has no rows below its header")),
             (0, _) => {
@@ -140,6 +161,19 @@ impl Bill {
             _ => Ok(Self { layout: layout(&columns, discounts.as_ref(), converter.finish()?), ..bill }),
         }
     }
+
+    fn add(&mut self, row: Option<(Item, PicoUsd)>) -> Result<(), BillError> {
+        let Some((item, amount)) = row else { return Ok(()) };
+        let sum = self.items.entry(item).or_default();
+        *sum = sum.checked_add(amount).map_err(|error| BillError::whole(error.to_string()))?;
+        Ok(())
+    }
+}
+
+/// Discounts among the last `count` charges stay charges.
+fn mark_taxes(recent: &mut VecDeque<Option<(Item, PicoUsd)>>, count: usize) {
+    let additions = recent.iter_mut().rev().take(count).flatten().filter(|(_, amount)| amount.0 > 0);
+    additions.for_each(|(item, _)| item.role = Role::Tax);
 }
 
 fn layout(columns: &Columns<'_>, discounts: Option<&Discounts>, currency: Option<String>) -> Layout {
@@ -159,16 +193,15 @@ fn layout(columns: &Columns<'_>, discounts: Option<&Discounts>, currency: Option
     }
 }
 
-/// Whether the row is neither empty, a remark nor a total.
-fn is_charge(row: &StringRecord, columns: &Columns<'_>) -> bool {
+/// Whether the row is empty or a remark.
+fn is_remark(row: &StringRecord, columns: &Columns<'_>) -> bool {
     let (model, cost) = (columns.name_in(row), cell(row, columns.cost));
     let filled = row.iter().filter(|cell| !cell.is_empty()).count();
     // Some providers write a row with only a date for a day without usage. A name beside an empty cell may be a charge
     // whose amount is missing, unless it is a sentence.
     let is_remark =
         cost.is_empty() && (model.is_empty() || (filled == 1 && (row.len() == 1 || model.contains(' '))));
-    let is_remark = is_remark && !has_open_quote(row, columns);
-    !is_remark && !is_total(row, columns)
+    is_remark && !has_open_quote(row, columns)
 }
 
 /// Whether the last cell has swallowed the rows after it. Tags in JSON can have several lines.

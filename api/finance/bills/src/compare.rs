@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use only1mcp_domain::money::{Exact, Overflow, PicoUsd};
 
 use crate::bill::{Bill, times};
+use crate::item::Role;
 use crate::names::Models;
 
 /// The row of the web searches of all models, if the bill lists them apart.
@@ -73,6 +74,8 @@ pub struct Comparison {
     pub difference: PicoUsd,
     /// Taxes and the other services of a cloud, by name. They are not part of `billed`.
     pub left_out: BTreeMap<String, PicoUsd>,
+    /// The names of the rows that were taken for totals, because they equal the sum of others.
+    pub totals: BTreeSet<String>,
 }
 
 /// `mapped`: names on the bill, each with its model.
@@ -86,11 +89,20 @@ pub fn compare(
     let (mut rows, mut all) = (BTreeMap::<&str, Row>::new(), Comparison::default());
     let add = |sum: Option<PicoUsd>, more: PicoUsd| sum.unwrap_or_default().checked_add(more).map(Some);
     let models = Models::new(recorded, provider, mapped);
-    let items: Vec<_> = bill
+    let (items, derived): (Vec<_>, Vec<_>) = bill
         .items
         .iter()
         .map(|(item, amount)| (item, amount, if item.is_search() { Some(SEARCHES) } else { models.of(item) }))
-        .collect();
+        .partition(|(item, _, model)| item.role == Role::Charge || model.is_some());
+    for (item, amount, _) in derived {
+        if item.role == Role::Total {
+            all.totals.extend(item.names.first().cloned());
+        } else {
+            let sum =
+                all.left_out.entry(item.names.first().map_or("Tax", String::as_str).to_owned()).or_default();
+            *sum = sum.checked_add(*amount)?;
+        }
+    }
     // A service is compared as a whole if it has a recorded item, and the bill if nothing else would be left.
     let compared = items
         .iter()

@@ -5,7 +5,7 @@ use only1mcp_domain::money::PicoUsd;
 
 use crate::bill::{BillError, ReadOptions, times};
 use crate::columns::Columns;
-use crate::table::{cell, key, quoted, words};
+use crate::table::{cell, quoted, words};
 use crate::total::is_total;
 
 /// The codes that are recognized in headings, titles and amounts. A currency column can have any.
@@ -130,26 +130,29 @@ impl<'a> Converter<'a> {
         self.currency.clone().or_else(|| self.options.currency.as_deref().map(str::to_uppercase))
     }
 
-    /// Returns the currency, if anything names it. Errors: it is unknown, and there is a reason not to assume USD.
+    /// Returns the currency, if anything names it. Errors: nothing does, unless the bill has `$` and mentions no other.
     pub(crate) fn finish(self) -> Result<Option<String>, BillError> {
         const REMEDY: &str = "pass --currency USD, or the exchange rate with --usd-per-unit";
         let columns = self.columns;
         if self.known().is_some() || self.options.usd_per_unit.is_some() {
             return Ok(self.known());
         }
+        let mut names_usd = false;
         for row in columns.titles().chain([columns.header.clone()]).chain(columns.body()) {
             let is_label = cell(&row, columns.cost).is_empty() || is_total(&row, columns);
+            // A heading such as `List price (USD)` says nothing about the billed amounts.
+            names_usd |= is_label && row.iter().any(|text| currency_in(text) == Some("USD"));
             let mut texts =
                 row.iter().enumerate().filter(|(column, _)| is_label || !columns.names.contains(column));
             if let Some(name) = texts.find_map(|(_, text)| foreign_currency_in(text)) {
                 return Err(BillError::at(&row, format!("the bill may be in {name}: {REMEDY}")));
             }
         }
-        let is_expected = columns.format.is_of_provider()
-            || columns.currency.is_some()
-            || key(columns.heading(columns.cost)).contains("currency");
-        if is_expected && !self.has_dollar_sign {
-            return Err(BillError::whole(format!("its currency column is missing or empty: {REMEDY}")));
+        if names_usd {
+            return Ok(Some("USD".to_owned()));
+        }
+        if !self.has_dollar_sign && !columns.heading(columns.cost).contains('$') {
+            return Err(BillError::whole(format!("it names no currency: {REMEDY}")));
         }
         Ok(None)
     }

@@ -9,17 +9,27 @@ use crate::table::{cell, words};
 const MODEL_WORDS: &str = "ai openai anthropic claude gemini bedrock foundry cognitive learning model models token tokens \
                            inference";
 
+/// What the amounts and the layout of a bill say about a row. A recorded model is a charge, whatever they say.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Role {
+    Charge,
+    Tax,
+    Total,
+}
+
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Item {
     /// The texts that may name its model, the most telling first.
     pub(crate) names: Vec<String>,
     /// The service of a cloud, if nothing in the row suggests a model.
     pub(crate) other_service: Option<String>,
+    /// The provider marks it as a tax.
     pub(crate) is_tax: bool,
+    pub(crate) role: Role,
 }
 
 impl Item {
-    pub(crate) fn of(row: &StringRecord, columns: &Columns<'_>) -> Self {
+    pub(crate) fn of(row: &StringRecord, columns: &Columns<'_>, role: Role) -> Self {
         let text = |column: Option<usize>| column.map(|column| cell(row, column)).unwrap_or_default();
         let mut names: Vec<String> =
             columns.names.iter().flat_map(|column| names_in(cell(row, *column))).collect();
@@ -43,7 +53,7 @@ impl Item {
             && !suggests_model(service)
             && !names.iter().any(|name| suggests_model(name));
         let is_tax = text(columns.charge_type).eq_ignore_ascii_case("tax");
-        Self { names, other_service: is_other.then(|| service.to_owned()), is_tax }
+        Self { names, other_service: is_other.then(|| service.to_owned()), is_tax, role }
     }
 
     /// Whether it charges for web searches, which providers bill apart from the models that ran them.

@@ -25,7 +25,7 @@ pub(crate) const EXAMPLE: &str = "Examples:
     only1mcp ctl cost reconcile november.csv --provider openai --period 2026-11
   A table with other headings, and another name for a model:
     only1mcp ctl cost reconcile bill.csv --provider acme --period 2026-11 --model-column Artikel \\
-        --cost-column Betrag --map 'Large model=large-2'
+        --cost-column Betrag --currency USD --map 'Large model=large-2'
 
 The exit status is 1 unless every model matches.";
 
@@ -157,7 +157,7 @@ fn describe(layout: &Layout, usd_per_unit: Option<Exact>) -> String {
         .as_ref()
         .map_or("no date, so all rows count".to_owned(), |name| format!("date {name:?}"));
     let currency = match (layout.currency.as_deref(), usd_per_unit) {
-        (None, None) => "USD (assumed, because the bill names none)".to_owned(),
+        (None, None) => "USD (assumed, because the bill has only $)".to_owned(),
         (Some(code), None) => code.to_owned(),
         (code, Some(rate)) => format!("{} at {rate} USD", code.unwrap_or("unnamed").escape_debug()),
     };
@@ -265,6 +265,7 @@ fn print(
             "billed_usd": billed, "recorded_usd": recorded, "difference_usd": difference, "rows_counted": bill.rows,
             "rows_outside_period": bill.rows_outside_period, "models": rows,
             "format": layout.format, "currency": layout.currency, "left_out": Vec::from_iter(left_out),
+            "totals": comparison.totals,
             "columns": {
                 "model": layout.model_columns, "cost": layout.cost_column, "date": layout.date_column,
                 "currency": layout.currency_column,
@@ -284,6 +285,9 @@ fn print(
     printer.list(&columns, rows)?;
     for (name, amount) in &comparison.left_out {
         eprintln!("note: {} USD for {name:?} were left out, because they are not for a model", text(*amount));
+    }
+    for name in &comparison.totals {
+        eprintln!("note: {name:?} was taken for a total, because it is the sum of other rows");
     }
     if bill.rows_outside_period > 0 {
         eprintln!(

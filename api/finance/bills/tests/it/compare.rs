@@ -17,7 +17,7 @@ pub fn recorded(model: &str, cost: Option<&str>) -> Recorded {
 }
 
 fn compared(rows: &str, recorded: &[Recorded]) -> Comparison {
-    let bill = Bill::read(format!("model;cost\n{rows}").as_bytes(), &november()).unwrap();
+    let bill = Bill::read(format!("model;cost_usd\n{rows}").as_bytes(), &november()).unwrap();
     compare(&bill, recorded, "maker", &[("Premium plan".to_owned(), "BIG-4.1".to_owned())], Exact::ONE)
         .unwrap()
 }
@@ -82,4 +82,42 @@ fn each_kind_of_difference_has_its_status() {
     );
     assert_eq!((comparison.rows[2].recorded, comparison.rows[2].difference), (None, None));
     assert_eq!(comparison.difference.to_string(), "11.991");
+}
+
+#[test]
+fn totals_and_taxes_are_found_in_any_language() {
+    let records = [recorded("big", Some("70")), recorded("small", Some("30"))];
+    for (rows, taxes) in [
+        ("big;70\nsmall;30\nVAT 19%;19\nTotal;119", "19"),
+        ("big;70\nsmall;30\nGesamtsumme;100", "0"),
+        ("big;70\nsmall;30\nSumme;100\nzzgl. 19 % Steuer;19\nRechnungsbetrag;119", "19"),
+        ("big;70\nsmall;30\nSous-total HT;100\nTaxe 5,5 %;5.5\nNet à payer 11/2026;105.5", "5.5"),
+        ("big;70\nsmall;30\n小計;100\n消費税;10\n合計;110", "10"),
+        ("big;70\nsmall;30\nKDV %20;20\nGenel Toplam;120", "20"),
+        ("big;70\nsmall;30\nCGST 9%;9\nSGST 9%;9\nAmount payable (incl. 18% GST);118", "18"),
+        ("big;30\nbig;40\nbig Ergebnis;70\nsmall;30\nsmall Ergebnis;30\nGesamtergebnis;100", "0"),
+        ("big;70.004\nsmall;30.004\nИтого;100.01\nSales tax;8.25", "8.25"),
+        ("big;70\nsmall;30\nSubtotal;100\nState levy;4\nCity levy;2\nTotal;106", "6"),
+    ] {
+        let found = compared(rows, &records);
+        let statuses: Vec<_> = found.rows.iter().map(|row| (&*row.model, row.status.name())).collect();
+        assert_eq!(statuses, [("big", "matches"), ("small", "matches")], "{rows}");
+        let left_out = PicoUsd(found.left_out.values().map(|amount| amount.0).sum());
+        assert_eq!(left_out.to_string(), taxes, "{rows}");
+    }
+}
+
+#[test]
+fn charge_that_equals_a_sum_or_a_share_still_counts() {
+    let records = [recorded("big", Some("10")), recorded("large-model", Some("20"))];
+    for (rows, billed) in [
+        ("big;4\nbig;6\nother;10", "20"),
+        ("big;4\nbig;6\nOther 3.5;10", "20"),
+        ("big;10\nLarge Model;10\nTotal;20", "20"),
+        ("big;10\nBatch at 50%;3", "13"),
+        ("big;10\nNetto;10\nRabatt 10%;-1\nEndbetrag;9", "9"),
+        ("big;10\nSubtotal;10\nSupport;3\nSubtotal;3\nTotal;13", "13"),
+    ] {
+        assert_eq!(compared(rows, &records).billed.to_string(), billed, "{rows}");
+    }
 }

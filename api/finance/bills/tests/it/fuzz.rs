@@ -28,7 +28,7 @@ const WORDS: &[&str] = &[
 #[test]
 fn fuzz_parser_bills_keep_their_amounts_in_every_notation() {
     fuzz(20, |rng| {
-        let (mut plain, mut styled) = ("model,cost\n".to_owned(), "Date;Model;Cost (USD)\r\n".to_owned());
+        let (mut plain, mut styled) = ("model,cost_usd\n".to_owned(), "Date;Model;Cost (USD)\r\n".to_owned());
         let (group, decimal) = rng.pick(&[(",", "."), (".", ","), ("'", "."), ("\u{a0}", ","), ("", ".")]);
         for _ in 0..=rng.below(4) {
             let (thousands, ones, cents) = (1 + rng.below(999), rng.below(1_000), rng.below(100));

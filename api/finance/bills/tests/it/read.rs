@@ -21,6 +21,10 @@ pub fn november() -> ReadOptions {
     }
 }
 
+pub fn in_usd() -> ReadOptions {
+    ReadOptions { currency: Some("usd".into()), ..november() }
+}
+
 /// Returns the items, or the error.
 pub fn read(file: impl AsRef<[u8]>, options: &ReadOptions) -> String {
     match Bill::read(file.as_ref(), options) {
@@ -50,7 +54,7 @@ fn layouts_and_number_formats_give_the_same_bill() {
         "model,cost\nbig,1'234.50 USD\nsmall,-$.25\n",
         "model,cost\nbig,\"1,234\"\nbig,0.500\nsmall,-0.250",
     ] {
-        assert_eq!(read(file, &november()), ITEMS, "{file}");
+        assert_eq!(read(file, &in_usd()), ITEMS, "{file}");
     }
 }
 
@@ -60,7 +64,7 @@ fn encodings_of_spreadsheets_are_read() {
         .encode_utf16()
         .flat_map(u16::to_le_bytes)
         .collect();
-    assert_eq!(read(utf16, &november()), ITEMS);
+    assert_eq!(read(utf16, &in_usd()), ITEMS);
     let [model_column, cost_column] = ["Größe", "betrag"].map(|name| Some(name.to_owned()));
     let options =
         ReadOptions { model_column, cost_column, usd_per_unit: Exact::parse("1.25").ok(), ..november() };
@@ -81,20 +85,20 @@ fn rows_outside_the_period_are_left_out() {
         ("1793491200", "1793491199"),
     ] {
         let file = format!("date,model,cost\n{inside},big,1234.5\n{outside},big,9\n,small,-0.25");
-        assert_eq!(read(&file, &november()), ITEMS, "{file}");
-        assert_eq!(Bill::read(file.as_bytes(), &november()).unwrap().rows_outside_period, 1);
+        assert_eq!(read(&file, &in_usd()), ITEMS, "{file}");
+        assert_eq!(Bill::read(file.as_bytes(), &in_usd()).unwrap().rows_outside_period, 1);
     }
 }
 
 #[test]
 fn what_a_file_leaves_open_is_settled_by_an_option() {
     let file = "model;cost\nbig;1.234";
-    assert!(read(file, &november()).starts_with("line 2: \"1.234\" can be read in two ways: pass --decimal"));
-    assert_eq!(read(file, &ReadOptions { decimal: Some(','), ..november() }), "big=1234");
+    assert!(read(file, &in_usd()).starts_with("line 2: \"1.234\" can be read in two ways: pass --decimal"));
+    assert_eq!(read(file, &ReadOptions { decimal: Some(','), ..in_usd() }), "big=1234");
     let file = "date,model,cost\n11/03/2026,big,1\n03/11/2026,big,2";
-    assert!(read(file, &november()).contains("--date-order"));
-    assert_eq!(read(file, &ReadOptions { date_order: Some(DateOrder::DayFirst), ..november() }), "big=2");
-    assert_eq!(read(file, &ReadOptions { date_column: Some(String::new()), ..november() }), "big=3");
+    assert!(read(file, &in_usd()).contains("--date-order"));
+    assert_eq!(read(file, &ReadOptions { date_order: Some(DateOrder::DayFirst), ..in_usd() }), "big=2");
+    assert_eq!(read(file, &ReadOptions { date_column: Some(String::new()), ..in_usd() }), "big=3");
 }
 
 #[test]
@@ -103,8 +107,10 @@ fn another_currency_is_never_taken_for_usd() {
     for (file, expected) in [
         ("MeterName,CostInBillingCurrency,BillingCurrencyCode\nbig,10,CAD", "it is in \"CAD\""),
         ("MeterName,CostInBillingCurrency,BillingCurrency,costInUsd\nbig,10,CAD,", "it is in \"CAD\""),
-        ("MeterName,CostInBillingCurrency,PricingCurrency\nbig,10,USD", "currency column is missing"),
-        ("model,cost,currency\nbig,10,", "currency column is missing or empty"),
+        ("MeterName,CostInBillingCurrency,PricingCurrency\nbig,10,USD", "it names no currency"),
+        ("model,cost,currency\nbig,10,", "it names no currency"),
+        ("model,cost\nbig,10", "it names no currency"),
+        ("model,cost,List price (USD)\nbig,10,12", "it names no currency"),
         ("model,Cost ($),Invoice Currency\nbig,$10,CAD", "it is in \"CAD\""),
         ("model,Cost (CZK)\nbig,10", "it is in \"CZK\""),
         ("In Canadian dollars\nmodel,cost\nbig,10", "line 1: the bill may be in other dollars"),
@@ -124,12 +130,19 @@ fn another_currency_is_never_taken_for_usd() {
         read(file, &ReadOptions { currency_column: Some("List currency".into()), ..november() }),
         "big=10"
     );
-    let in_usd = ReadOptions { currency: Some("usd".into()), ..november() };
+    for file in [
+        "All amounts in USD\nmodel,cost\nbig,10",
+        "model,Cost ($)\nbig,10",
+        "model,cost\nbig,10\nTotal (USD),10",
+    ] {
+        assert_eq!(read(file, &november()), "big=10", "{file}");
+    }
+    let in_usd = in_usd();
     assert_eq!(read("MeterName,CostInBillingCurrency\nbig,10", &in_usd), "big=10");
     assert!(read("model,cost\nbig,€10", &in_usd).contains("but --currency says"));
     assert!(read("model,cost_usd\nbig,€10", &november()).contains("or cells are in \"USD\""));
     assert_eq!(
-        Bill::read(b"Try our audit plan\nmodel,cost\nbig,10", &november()).unwrap().layout.currency,
+        Bill::read(b"Try our audit plan\nmodel,cost\nbig,$10", &november()).unwrap().layout.currency,
         None
     );
 }
@@ -142,7 +155,7 @@ fn compressed_parts_are_read_up_to_the_bound() {
     let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::default());
     encoder.write_all(part.as_bytes()).unwrap();
     let (file, bytes_max) = (encoder.finish().unwrap().repeat(2), 2 * part.len() as u64);
-    assert_eq!(read(&file, &ReadOptions { bytes_max, ..november() }), "big=200");
+    assert_eq!(read(&file, &ReadOptions { bytes_max, ..in_usd() }), "big=200");
     assert!(read(&file, &ReadOptions { bytes_max: bytes_max - 1, ..november() }).starts_with("it is larger"));
     assert!(read(&file[..file.len() - 9], &november()).starts_with("it is a damaged gzip file"));
 }
