@@ -129,6 +129,12 @@ pub enum AdminError {
     ChangesTooLarge { bytes: usize, max: usize },
     #[error("{detail}. Nothing was changed: confirm it, for example with `--allow-shorter-retention`")]
     RetentionShortened { detail: String },
+    #[error(
+        "{detail}. Nothing was changed: check the price and its unit, or confirm it with `--allow-unusual-price`"
+    )]
+    PriceUnusual { detail: String },
+    #[error("{detail}. Nothing was changed: give it a later start, or confirm it with `--allow-backdating`")]
+    PriceBackdated { detail: String },
     #[error(transparent)]
     Sql(#[from] SqlError),
     #[error(transparent)]
@@ -178,6 +184,8 @@ impl AdminError {
             Self::InRecord { error, .. } => return error.code(),
             Self::ChangesTooLarge { .. } => "CHANGES_TOO_LARGE",
             Self::RetentionShortened { .. } => "RETENTION_SHORTENED",
+            Self::PriceUnusual { .. } => "PRICE_UNUSUAL",
+            Self::PriceBackdated { .. } => "PRICE_BACKDATED",
             Self::NoCredentials => "NO_CREDENTIALS",
             Self::TokenRefused { .. } => "KEY_UNKNOWN",
             Self::AdminPortOnly => "ADMIN_PORT_ONLY",
@@ -243,6 +251,8 @@ impl AdminError {
             | Self::WrongRegion { .. }
             | Self::ToolsUnavailable { .. }
             | Self::RetentionShortened { .. }
+            | Self::PriceUnusual { .. }
+            | Self::PriceBackdated { .. }
             | Self::TenantKey { .. } => Code::FailedPrecondition,
             Self::PageTokenStale
             | Self::NotRead { .. }
@@ -273,6 +283,8 @@ impl AdminError {
             | Self::NotCaughtUp { .. }
             | Self::PreviewOutdated
             | Self::RetentionShortened { .. }
+            | Self::PriceUnusual { .. }
+            | Self::PriceBackdated { .. }
             | Self::ChangesTooLarge { .. }
             | Self::WrongRegion { .. }
             | Self::TenantKey { .. }

@@ -161,6 +161,8 @@ impl<'v> Task<'v> {
         if !all.is_empty() && self.ctx.form.get(SEEN_FIELD) != digest(&all) {
             return Ok(Step::Confirm(Box::new(self.confirmation(&all, &dry_run))));
         }
+        // The person has seen its warning.
+        request.allow_unusual_price = dry_run.has_unusual_price;
         free_prices::add(self.ctx, &dry_run, &mut request);
         Ok(self.saved(self.apply(request).await?, false))
     }

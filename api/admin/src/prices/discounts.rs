@@ -62,8 +62,9 @@ pub(crate) async fn put(
     message: pb::PutDiscountRequest,
 ) -> Result<pb::PutDiscountResponse, AdminError> {
     let discount = Arc::new(from_wire(call, message.discount.clone())?);
-    let valid_from = message.discount.as_ref().and_then(|discount| discount.valid_from_ms);
+    let given = message.discount.as_ref().map(|one| (one.valid_from_ms, one.version)).unwrap_or_default();
     let (view, tenant) = (core.ports.cluster.view(), discount.tenant.clone());
+    let valid_from = history::chosen_start(&discount, given, &view)?;
     let mut warnings = history::later_versions::<Arc<Discount>>(
         &view,
         &tenant,
@@ -77,6 +78,7 @@ pub(crate) async fn put(
         ));
     }
     let write = core.write(call, &message, tenant, |draft, view| {
+        let valid_from = history::chosen_start(&discount, given, view)?;
         let discount = Box::new(Arc::unwrap_or_clone(history::starting(discount, valid_from, view)));
         Ok(Command::Record(RecordCommand::PutDiscount { discount, if_revision: draft.if_revision }))
     });

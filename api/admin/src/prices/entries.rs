@@ -16,6 +16,7 @@ use only1mcp_proto::admin as pb;
 use pb::price::Subject;
 
 use super::list::{book_of, visible};
+use super::unusual::KnownPrices;
 use super::{history, values};
 use crate::call::AdminCall;
 use crate::core::Core;
@@ -87,9 +88,11 @@ pub(crate) async fn put(
     message: pb::PutPriceRequest,
 ) -> Result<pb::PutPriceResponse, AdminError> {
     let price = from_wire(call, message.price.clone())?;
-    let valid_from = message.price.as_ref().and_then(|price| price.valid_from_ms);
+    let price = Arc::new(PriceEntry { imported: message.imported, ..price });
+    let given = message.price.as_ref().map(|price| (price.valid_from_ms, price.version)).unwrap_or_default();
     let (tenant, id) = (price.tenant.clone(), price.id.clone());
     let view = core.ports.cluster.view();
+    let valid_from = history::chosen_start(&price, given, &view)?;
     let lost = (!message.imported)
         .then(|| lost_meters(&price, &view.state, valid_from.map_or(view.now, TimestampMs)));
     let mut warnings = history::later_versions::<Arc<PriceEntry>>(
@@ -100,18 +103,42 @@ pub(crate) async fn put(
     );
     warnings.extend(lost.flatten());
     let write = core.write(call, &message, tenant, |draft, view| {
-        Ok(put_command(price, valid_from, message.imported, draft.if_revision, view))
+        if !message.allow_unusual_price
+            && let Some(detail) = KnownPrices::new(&view.state).objection(&price, view.now)
+        {
+            return Err(AdminError::PriceUnusual { detail });
+        }
+        let valid_from = history::chosen_start(&price, given, view)?;
+        Ok(put_command(price, valid_from, draft.if_revision, view))
     });
     Ok(pb::PutPriceResponse { result: values::warn(write.await?, warnings) })
 }
 
-/// An exported price stays an imported one, unless somebody has edited it.
-pub(crate) fn with_import_mark(price: PriceEntry, is_marked: bool, state: &State) -> Arc<PriceEntry> {
-    let price = Arc::new(price);
-    let stored = state.prices.get(&(price.tenant.clone(), price.id.clone()));
-    let imported =
-        is_marked && stored.is_none_or(|old| old.value.is_imported() && old.value.has_terms_of(&price));
-    Arc::new(PriceEntry { imported, ..Arc::unwrap_or_clone(price) })
+/// Builds the price of a file or a form. An exported price stays an imported one, unless somebody has edited it.
+pub(crate) fn in_file(
+    call: &AdminCall,
+    message: pb::Price,
+    view: &View,
+) -> Result<Arc<PriceEntry>, AdminError> {
+    let (from_ms, is_marked) = (message.valid_from_ms, message.imported);
+    let price = Arc::new(from_wire(call, Some(message))?);
+    let stored = view.state.prices.get(&(price.tenant.clone(), price.id.clone())).map(|one| &one.value);
+    let mut versions = view.state.versions_of::<Arc<PriceEntry>>(&price.tenant, price.id.as_str());
+    let was_imported =
+        is_marked && versions.any(|one| one.value.is_imported() && one.value.has_terms_of(&price));
+    let imported = match stored {
+        // An export from before a refresh must not fix the price at its old rates.
+        Some(newer) if was_imported && newer.is_imported() && !newer.has_terms_of(&price) => {
+            return Ok(newer.clone());
+        }
+        Some(old) => was_imported && old.is_imported(),
+        None => is_marked,
+    };
+    Ok(history::starting_in_file(
+        Arc::new(PriceEntry { imported, ..Arc::unwrap_or_clone(price) }),
+        from_ms,
+        view,
+    ))
 }
 
 /// Says which meters lose their price, because `price` takes the place of another one of the same model.
@@ -123,7 +150,7 @@ fn lost_meters(price: &PriceEntry, state: &State, at: TimestampMs) -> Option<Str
     let has = |price: &PriceEntry, meter| {
         price.free.contains(&meter) || price.lines.iter().any(|line| line.meter == meter)
     };
-    let lost = [Meter::UncachedInput, Meter::Output, Meter::Search]
+    let lost = [Meter::UncachedInput, Meter::Output]
         .into_iter()
         .filter(|meter| has(old, *meter) && !has(price, *meter));
     let lost: Vec<&str> = lost.map(Meter::code).collect();
@@ -137,15 +164,13 @@ fn lost_meters(price: &PriceEntry, state: &State, at: TimestampMs) -> Option<Str
 }
 
 pub(super) fn put_command(
-    price: PriceEntry,
+    price: Arc<PriceEntry>,
     from_ms: Option<u64>,
-    is_import: bool,
     if_revision: Option<u64>,
     view: &View,
 ) -> Command {
-    let price = PriceEntry { imported: is_import, ..price };
-    let price = Box::new(Arc::unwrap_or_clone(history::starting(Arc::new(price), from_ms, view)));
-    Command::Record(if is_import {
+    let price = Box::new(Arc::unwrap_or_clone(history::starting(price, from_ms, view)));
+    Command::Record(if price.imported {
         RecordCommand::ImportPrice { price, if_revision }
     } else {
         RecordCommand::PutPrice { price, if_revision }

@@ -7,6 +7,7 @@ use futures_util::{StreamExt as _, stream};
 use only1mcp_client::price_map::{self, PUBLIC_MAP_URL};
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::limits::FEATURE_LEVEL_DEFAULTS;
 use only1mcp_domain::model::{Glob, Permission};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::time::TimestampMs;
@@ -18,6 +19,7 @@ use tonic::codegen::http::Request;
 
 use super::entries::put_command;
 use super::import_plan::{self, Writes};
+use super::refresh::Refresh;
 use crate::authority::RequiredAuthority;
 use crate::call::AdminCall;
 use crate::core::Core;
@@ -46,6 +48,7 @@ pub(crate) async fn import(
     }
     let only = (!message.only.is_empty()).then(|| Glob::new(&message.only)).transpose();
     let only = only.map_err(|error| AdminError::invalid("only", error))?;
+    let refresh = Refresh::of(&message, view.now)?;
     Ok(core.long_reads.begin()?.stream(4, |outlet| async move {
         let (field, text) = match message.source.take() {
             Some(Source::Map(text)) => ("map", text),
@@ -57,10 +60,20 @@ pub(crate) async fn import(
         let planning = spawn_blocking(move || {
             let mut map = price_map::parse(&text, &owner, from_ms.map_or(view.now, TimestampMs))?;
             import_plan::select(&mut map, only.as_ref(), &message.models);
-            Ok(import_plan::plan(&view.state, &owner, &map, from_ms))
+            if view.state.feature_level() < FEATURE_LEVEL_DEFAULTS {
+                import_plan::without_new_meters(&mut map);
+            }
+            let patterns = import_plan::patterns(&map, message.only, &message.models);
+            let refused = if message.allow_unusual_price {
+                Vec::new()
+            } else {
+                import_plan::take_unusual(&view, &mut map)
+            };
+            let (all, response) = import_plan::plan(&view.state, &owner, &map, from_ms);
+            Ok((all, pb::ImportPricesResponse { refused, ..response }, patterns))
         });
         let planned: Result<_, price_map::PriceMapError> = planning.await.map_err(|_| AdminError::Stopped)?;
-        let (mut all, mut response) =
+        let (mut all, mut response, patterns) =
             planned.map_err(|error| AdminError::invalid(field, format!("is not a price map: {error}")))?;
         all.retain(|_| !message.dry_run);
         response.to_write = all.len() as u64;
@@ -74,6 +87,17 @@ pub(crate) async fn import(
                 to_write: response.to_write,
                 ..Default::default()
             });
+        }
+        if let Some(refresh) = refresh {
+            for only in patterns {
+                match Box::pin(refresh.ensure(&core, &call, &tenant, &only)).await {
+                    Ok(id) if response.schedules.contains(&id) => {}
+                    Ok(id) => response.schedules.push(id),
+                    Err(error) => {
+                        response.warnings.push(format!("these prices will not be refreshed: {error}"))
+                    }
+                }
+            }
         }
         outlet.send(pb::ImportPricesResponse { done: true, ..response }).await
     }))
@@ -112,9 +136,10 @@ async fn write(
     let deletions = writes.withdrawn.into_iter().map(|price| {
         (price.to_string(), Command::Record(RecordCommand::DeletePrice { tenant: tenant.clone(), price }))
     });
-    let puts = writes.prices.into_iter().map(|(price, from_ms)| {
-        (price.id.to_string(), put_command(Arc::unwrap_or_clone(price), from_ms, true, None, &view))
-    });
+    let puts = writes
+        .prices
+        .into_iter()
+        .map(|(price, from_ms)| (price.id.to_string(), put_command(price, from_ms, None, &view)));
     for (price, command) in deletions.chain(puts).collect::<Vec<_>>() {
         let Err(rejection) = core.propose_step(call, &view, command).await? else { continue };
         let is_own = matches!(rejection, Rejection::Invalid { .. } | Rejection::NotFound { .. });

@@ -13,6 +13,9 @@ use only1mcp_proto::admin as pb;
 
 use super::entries::to_message;
 use super::list::{book_of, visible};
+use super::unusual::KnownPrices;
+use crate::error::AdminError;
+use crate::ports::View;
 
 const CHANGES_MAX: usize = 2_000;
 
@@ -44,6 +47,43 @@ pub(super) fn select(map: &mut PriceMap, only: Option<&Glob>, models: &[String])
         map.entries.retain(|one| wanted.contains(&one.entry.id));
         map.skipped.retain(|skipped| map.entries.iter().any(|one| one.name == skipped.name));
     }
+}
+
+/// Removes the rates that nodes of release 36 cannot decode. The first refresh after the upgrade adds them.
+pub(super) fn without_new_meters(map: &mut PriceMap) {
+    for price in map.entries.iter_mut().flat_map(|one| [&mut one.entry].into_iter().chain(&mut one.scheduled))
+    {
+        price.lines.retain(|line| !line.meter.needs_level_37());
+        for variant in &mut price.variants {
+            variant.lines.retain(|line| !line.meter.needs_level_37());
+        }
+        price.variants.retain(|variant| !variant.lines.is_empty() || variant.factor.is_some());
+    }
+    map.entries.retain(|one| !one.entry.lines.is_empty());
+}
+
+/// Returns the patterns with which schedules select the same models. A list of models stands for all of their providers'.
+pub(super) fn patterns(map: &PriceMap, only: String, models: &[String]) -> BTreeSet<String> {
+    if models.is_empty() {
+        return BTreeSet::from([only]);
+    }
+    map.entries.iter().filter_map(|one| Some(format!("{}/*", one.name.provider.as_ref()?))).collect()
+}
+
+/// Removes the models with a price that needs a confirmation, so that they keep the one they have.
+pub(super) fn take_unusual(view: &View, map: &mut PriceMap) -> Vec<pb::RefusedPrice> {
+    let (known, mut refused) = (KnownPrices::new(&view.state), Vec::new());
+    map.entries.retain(|one| {
+        let mut timeline = [&one.entry].into_iter().chain(&one.scheduled);
+        let Some(message) = timeline.find_map(|price| known.objection(&Arc::new(price.clone()), view.now))
+        else {
+            return true;
+        };
+        let code = AdminError::PriceUnusual { detail: message.clone() }.code();
+        refused.push(pb::RefusedPrice { price: one.entry.id.to_string(), code, message });
+        false
+    });
+    refused
 }
 
 /// `from_ms`: the start that the request names.

@@ -8,7 +8,7 @@ use only1mcp_domain::state::{State, Versioned};
 use only1mcp_proto::admin as pb;
 use pb::list_prices_request::Subject;
 
-use super::{discounts, entries, history};
+use super::{discounts, entries, history, refresh};
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
@@ -77,6 +77,7 @@ pub(crate) async fn prices(
         pb::PriceRecord { status, reason, ..entries::to_wire(record) }
     });
     Ok(pb::ListPricesResponse {
+        warnings: refresh::problems(state, &tenant, now),
         read: core.read_info(&list.view),
         records: records.collect(),
         next_page_token,

@@ -9,4 +9,6 @@ mod import_plan;
 pub(crate) mod list;
 pub(crate) mod meterings;
 pub(crate) mod rates;
+pub(crate) mod refresh;
+pub(crate) mod unusual;
 mod values;

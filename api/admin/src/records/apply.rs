@@ -1,6 +1,7 @@
 //! Compares wanted records with the stored ones, and makes all changes that are needed as one.
 
 mod groups;
+mod prices;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -33,6 +34,7 @@ use super::retention;
 use super::to_wire::{RecordPresenter, Secrets, without_stamps};
 use crate::authority::RequiredAuthority;
 use crate::background::in_background;
+use crate::budgets::definitions::{follow_tenant_zone, tenant_zones};
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::{self, AdminError};
@@ -113,6 +115,7 @@ pub(crate) async fn apply(
     let (unchanged, shortens_retention) = (plan.unchanged, !plan.shortenings.is_empty());
     let mut answer =
         pb::ApplyResponse { differences, unchanged, left, shortens_retention, ..Default::default() };
+    request.review_prices(&mut plan, &mut answer)?;
     let review =
         warnings::of_change(request.core.clone(), request.call.clone(), dry_run.before, dry_run.state);
     let found = if request.message.dry_run {
@@ -231,8 +234,10 @@ impl Applier {
                 in_record(position.try_into().unwrap_or(u32::MAX), &name_in_message(&record), error)
             },
         )?;
+        let zones = tenant_zones(&message.records, &view.state);
         for (position, wanted) in (0u32..).zip(all) {
             let mut record = wanted.record.clone().unwrap_or_default();
+            follow_tenant_zone(&mut record, &zones, call, &view.state);
             people.redirect(call, &mut record)?;
             let shown_name = name_in_message(&record);
             let at_position = |error| in_record(position, &shown_name, error);

@@ -71,12 +71,7 @@ impl RecordContext<'_> {
             Kind::Budget(budget) => {
                 self.complete(budgets::definitions::from_wire(call, Some(budget))?)?.into()
             }
-            Kind::Price(message) => {
-                let (valid_from, is_marked) = (message.valid_from_ms, message.imported);
-                let price = prices::entries::from_wire(call, Some(message))?;
-                let price = prices::entries::with_import_mark(price, is_marked, &self.view.state);
-                prices::history::starting_in_file(price, valid_from, self.view).into()
-            }
+            Kind::Price(message) => prices::entries::in_file(call, message, self.view)?.into(),
             Kind::Metering(message) => {
                 std::sync::Arc::new(prices::meterings::from_wire(call, Some(message))?).into()
             }

@@ -16,6 +16,7 @@ impl Run<'_> {
             tenant: self.schedule.tenant.to_string(),
             source: self.schedule.params.get("url").cloned().map(pb::import_prices_request::Source::Url),
             only: self.schedule.params.get("only").cloned().unwrap_or_default(),
+            refresh: crate::prices::refresh::NEVER.to_owned(),
             ..Default::default()
         };
         let mut stream = import(self.core.clone(), call, request).await.map_err(failed)?;
@@ -27,10 +28,10 @@ impl Run<'_> {
                 break message;
             }
         };
-        if let Some(refused) = result.refused.first() {
+        if let Some(pb::RefusedPrice { price, code, message }) = result.refused.first() {
+            let count = result.refused.len();
             return Err(ReportFailure::retryable(format!(
-                "{} was refused: {}",
-                refused.price, refused.message
+                "{count} refused, first {price} ({code}): {message}"
             )));
         }
         let rows = result

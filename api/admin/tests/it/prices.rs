@@ -11,7 +11,7 @@ use crate::samples::{discount, metering, price, rate};
 use crate::world::{World, code};
 
 fn put(price: pb::Price) -> pb::PutPriceRequest {
-    pb::PutPriceRequest { options: None, price: Some(price), imported: false }
+    pb::PutPriceRequest { price: Some(price), ..Default::default() }
 }
 
 fn line(meter: &str, price: &str) -> pb::PriceLine {
@@ -43,7 +43,7 @@ async fn price_is_put_read_changed_and_deleted() {
         subject: Some(Subject::Model(model.clone())),
         lines: vec![
             pb::PriceLine { unit: 1_000_000, ..line("uncached_input", "2.50") },
-            pb::PriceLine { unit: 1_000_000, tier_from: 5_000_000, ..line("uncached_input", "2.5e-6") },
+            pb::PriceLine { unit: 1_000_000, tier_from: 5_000_000, ..line("uncached_input", "2.5e-1") },
         ],
         free: vec!["byte".into()],
         ..price("acme", "p")
@@ -55,12 +55,11 @@ async fn price_is_put_read_changed_and_deleted() {
     assert_eq!((stored.subject, stored.valid_from_ms), (Some(Subject::Model(model)), Some(NOW_MS)));
     let texts: Vec<_> =
         stored.lines.iter().map(|line| (line.tier_from, line.unit, line.price.as_str())).collect();
-    assert_eq!(texts, [(0, 1_000_000, "2.5"), (5_000_000, 1_000_000, "0.0000025")]);
+    assert_eq!(texts, [(0, 1_000_000, "2.5"), (5_000_000, 1_000_000, "0.25")]);
     assert_eq!(stored.free, ["byte"]);
     // The first change with this revision succeeds. The second one fails, because the revision is outdated.
     let options = || Some(pb::WriteOptions { if_revision: Some(record.revision), ..Default::default() });
-    let changed =
-        pb::PutPriceRequest { options: options(), price: Some(price("acme", "p")), imported: false };
+    let changed = pb::PutPriceRequest { options: options(), ..put(price("acme", "p")) };
     world.prices(&admin).put_price(changed.clone()).await.unwrap();
     let after = get(&world, &admin, "p").await.unwrap().price.unwrap();
     assert_eq!(after.subject, Some(Subject::Tools("files__*".into())));

@@ -24,8 +24,9 @@ const EXAMPLE: &str = "From a price to a charge:
          --usage output=/structuredContent/usage/output_tokens --bound output=4000
   3. A budget in USD counts the costs and refuses calls above its limit; `ctl cost report` shows what was spent.
 
-Meters: uncached_input, cache_read, cache_write, cache_write_1h, output, reasoning (tokens); search; call; second (units are
-milliseconds); byte. Records of the tenant `system` apply to every tenant that does not override them.";
+Meters: uncached_input, cache_read, cache_write, cache_write_1h, output, reasoning, audio_input, audio_output, image_input,
+image_output (tokens); search; container; call; second (units are milliseconds); byte.
+Records of the tenant `system` apply to every tenant that does not override them.";
 const SET_EXAMPLE: &str = "Examples:
   A model's prices, each for a million tokens:
     only1mcp ctl price set big --model maker/big-1 --line uncached_input=2.50/1M --line output=10/1M
@@ -119,11 +120,15 @@ pub(crate) struct SetArgs {
     #[arg(long)]
     currency: Option<String>,
     /// When the price begins to apply: a time, such as 2027-01-01, or a duration from now, such as 30d; now by default.
+    /// A time in the past corrects the price's history.
     #[arg(long, value_parser = parse::future_time)]
     valid_from: Option<u64>,
     /// When it ends; never by default. With --valid-from, the earlier price then applies again.
     #[arg(long, value_parser = parse::future_time)]
     valid_until: Option<u64>,
+    /// Confirm a price that is far from any known one.
+    #[arg(long)]
+    allow_unusual_price: bool,
     #[arg(long, default_value = "")]
     tenant: String,
     #[command(flatten)]
@@ -200,7 +205,7 @@ async fn get(
 }
 
 async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
-    let id = args.id.clone();
+    let (id, allow_unusual_price) = (args.id.clone(), args.allow_unusual_price);
     let at_ms = args.valid_from.unwrap_or_else(|| only1mcp_tls::host::HostClock.now_ms());
     let before = match get(session, &args.tenant, &id, Some(at_ms)).await {
         Ok(record) => Some(record),
@@ -214,7 +219,7 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
         args.write.options()
     };
     let price = to_message(args, before.and_then(|record| record.price))?;
-    let request = pb::PutPriceRequest { options, price: Some(price), imported: false };
+    let request = pb::PutPriceRequest { options, price: Some(price), imported: false, allow_unusual_price };
     session.write_record(("price", &id), "set", request.clone()).await?;
     if let Some(price) = &request.price {
         crate::cost::note_if_backdated(price.valid_from_ms, &price.tenant);
@@ -276,6 +281,8 @@ async fn list(session: &Session, args: ListArgs) -> anyhow::Result<()> {
     let subject = model.map(Model).or(args.tool.map(Tool));
     let request =
         pb::ListPricesRequest { tenant: args.tenant, history: args.history, subject, ..Default::default() };
+    let first = pb::ListPricesRequest { page_size: 1, ..request.clone() };
+    crate::output::warn(&session.call(first).await?.warnings);
     let records = session.list_all(request).await?.iter().map(to_json).collect();
     let columns = [
         ("ID", "id"),

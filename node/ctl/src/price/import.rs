@@ -1,12 +1,12 @@
-//! `ctl price import`: has a node import a price map, once or on a schedule.
+//! `ctl price import`: has a node import a price map.
 
 use std::path::Path;
 
 use anyhow::{bail, ensure};
-use clap::{Args, ValueEnum};
+use clap::Args;
 use only1mcp_client::price_map::{change_cells, counts_text, skipped_text};
-use only1mcp_domain::model::{Glob, ReportKind};
-use only1mcp_proto::{admin as pb, model as m};
+use only1mcp_domain::model::Glob;
+use only1mcp_proto::admin as pb;
 use pb::import_prices_request::Source;
 use serde_json::json;
 use tokio::sync::watch;
@@ -19,7 +19,7 @@ pub(crate) const EXAMPLE: &str = "Examples:
   Show what LiteLLM's public map would change:
     only1mcp ctl price import --tenant system --dry-run
   Import one provider's models for all tenants, now and every day:
-    only1mcp ctl price import --tenant system --only 'anthropic/*' --refresh daily
+    only1mcp ctl price import --tenant system --only 'anthropic/*'
   Without access to the internet:
     only1mcp ctl price import model_prices_and_context_window.json --tenant system
 
@@ -29,7 +29,6 @@ skipped and never guessed. Models that have the same price already are left alon
 
 /// The number of changes, and of skipped prices, that a table lists. JSON has them all.
 const LISTED_MAX: usize = 20;
-const SCHEDULE_ID: &str = "price-import";
 
 #[derive(Args, Debug)]
 pub(crate) struct ImportArgs {
@@ -42,9 +41,12 @@ pub(crate) struct ImportArgs {
     /// When the prices begin to apply: a time, such as 2027-01-01, or a duration from now, such as 30d; now by default.
     #[arg(long, value_parser = parse::future_time)]
     valid_from: Option<u64>,
-    /// Repeat the import from its URL, as the schedule price-import. `ctl delete schedule price-import` ends that.
-    #[arg(long, conflicts_with = "dry_run")]
-    refresh: Option<Refresh>,
+    /// How often a schedule repeats the import from its URL; daily by default. `ctl delete schedule ID` ends that.
+    #[arg(long, conflicts_with = "dry_run", value_parser = ["daily", "weekly", "never"])]
+    refresh: Option<String>,
+    /// Confirm the prices that are far from any known one. Without it, those models keep the price that they have.
+    #[arg(long)]
+    allow_unusual_price: bool,
     /// Only show what would change.
     #[arg(long)]
     dry_run: bool,
@@ -55,12 +57,6 @@ pub(crate) struct ImportArgs {
     tenant: String,
 }
 
-#[derive(ValueEnum, Clone, Copy, Debug)]
-enum Refresh {
-    Daily,
-    Weekly,
-}
-
 fn glob(text: &str) -> Result<String, String> {
     Glob::new(text).map(|_| text.to_owned()).map_err(|error| error.to_string())
 }
@@ -68,10 +64,7 @@ fn glob(text: &str) -> Result<String, String> {
 pub(crate) async fn run(session: &Session, args: ImportArgs) -> anyhow::Result<()> {
     let source = match &args.file {
         Some(url) if url.contains("://") => Some(Source::Url(url.clone())),
-        Some(file) => {
-            ensure!(args.refresh.is_none(), "--refresh needs a URL, because no node can read your file");
-            Some(Source::Map(only1mcp_text::read_large_file(Path::new(file))?.to_string()))
-        }
+        Some(file) => Some(Source::Map(only1mcp_text::read_large_file(Path::new(file))?.to_string())),
         None => None,
     };
     let request = pb::ImportPricesRequest {
@@ -81,13 +74,17 @@ pub(crate) async fn run(session: &Session, args: ImportArgs) -> anyhow::Result<(
         models: Vec::new(),
         valid_from_ms: args.valid_from,
         dry_run: args.dry_run,
+        refresh: args.refresh.clone().unwrap_or_default(),
+        allow_unusual_price: args.allow_unusual_price,
     };
     let result = Box::pin(send(session, request)).await?;
     report(session, &args, &result)?;
-    ensure!(result.refused.is_empty(), "{} of the prices could not be set", result.refused.len());
-    if let Some(refresh) = args.refresh {
-        Box::pin(schedule(session, args, refresh)).await?;
-    }
+    crate::output::warn(&result.warnings);
+    let advice = match result.refused.iter().any(|one| one.code == "PRICE_UNUSUAL") {
+        true => ": check them, and confirm with --allow-unusual-price (PRICE_UNUSUAL)",
+        false => "",
+    };
+    ensure!(result.refused.is_empty(), "{} of the prices could not be set{advice}", result.refused.len());
     Ok(())
 }
 
@@ -116,25 +113,6 @@ async fn send(
     result
 }
 
-async fn schedule(session: &Session, args: ImportArgs, refresh: Refresh) -> anyhow::Result<()> {
-    let frequency = format!("{refresh:?}").to_lowercase();
-    let params = [("url", args.file), ("only", args.only)]
-        .into_iter()
-        .filter_map(|(name, value)| Some((name.to_owned(), value?)));
-    let schedule = m::Schedule {
-        tenant: args.tenant,
-        id: SCHEDULE_ID.to_owned(),
-        enabled: true,
-        report: ReportKind::PriceImport.name().to_owned(),
-        frequency: frequency.clone(),
-        params: params.collect(),
-        ..Default::default()
-    };
-    crate::records::put(session, m::plain_record::Kind::Schedule(schedule), None).await?;
-    eprintln!("the schedule {SCHEDULE_ID} repeats this {frequency}");
-    Ok(())
-}
-
 fn report(session: &Session, args: &ImportArgs, result: &pb::ImportPricesResponse) -> anyhow::Result<()> {
     let changes = result.changes.iter().map(|change| {
         let [model, from, _, before, imported] = change_cells(change);
@@ -158,6 +136,8 @@ fn report(session: &Session, args: &ImportArgs, result: &pb::ImportPricesRespons
         "changes": changes.collect::<Vec<_>>(),
         "skipped": skipped.collect::<Vec<_>>(),
         "failed": failed.collect::<Vec<_>>(),
+        "schedules": result.schedules,
+        "warnings": result.warnings,
     });
     let listed = |lines: Vec<String>| {
         let shown = if args.skipped { lines.len() } else { LISTED_MAX };
@@ -182,6 +162,7 @@ fn report(session: &Session, args: &ImportArgs, result: &pb::ImportPricesRespons
     lines.extend(
         result.refused.iter().map(|one| format!("refused {}: {} ({})", one.price, one.message, one.code)),
     );
+    lines.extend(result.schedules.iter().map(|id| format!("the schedule {id} keeps these prices current")));
     session.printer.done(&lines.join("\n"), &record)
 }
 

@@ -51,6 +51,12 @@ pub(crate) struct ApplyArgs {
     /// Confirm that the files may shorten the retention of audit events. --yes does not confirm that.
     #[arg(long)]
     allow_shorter_retention: bool,
+    /// Confirm prices that are far from any known one. --yes does not confirm that.
+    #[arg(long)]
+    allow_unusual_price: bool,
+    /// Confirm that the files may change past versions of prices, discounts and exchange rates. --yes does not confirm that.
+    #[arg(long)]
+    allow_backdating: bool,
     /// Split changes that exceed one log entry into batches. If one fails, earlier batches remain applied, and running
     /// the command again resumes there.
     #[arg(long)]
@@ -104,19 +110,24 @@ pub(super) async fn apply(session: &Session, args: ApplyArgs) -> anyhow::Result<
     if args.dry_run || planned.differences.is_empty() {
         return show(session, &document, &planned);
     }
-    let mut allow_shorter_retention = args.allow_shorter_retention;
+    let ApplyArgs { allow_shorter_retention, allow_unusual_price, allow_backdating, .. } = args;
+    let mut confirmed = pb::ApplyRequest {
+        allow_shorter_retention,
+        allow_unusual_price,
+        allow_backdating,
+        ..request.clone()
+    };
     warn(&planned);
     if session.printer.is_table() {
         line(text(&planned.differences).trim_end())?;
         let asks = !args.yes && std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
         if asks {
             confirm(&planned)?;
-            allow_shorter_retention |= planned.shortens_retention;
+            allow(&planned, &mut confirmed);
             // The question may have stood for long.
             test().await?;
         }
     }
-    let confirmed = pb::ApplyRequest { allow_shorter_retention, ..request.clone() };
     let made = make(session, &document, confirmed, args.write, test).await?;
     report(session, &document, &planned, made)
 }
@@ -203,6 +214,13 @@ pub(super) fn confirm(planned: &pb::ApplyResponse) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Lets `request` make the changes that the user has confirmed.
+pub(super) fn allow(planned: &pb::ApplyResponse, request: &mut pb::ApplyRequest) {
+    request.allow_shorter_retention |= planned.shortens_retention;
+    request.allow_unusual_price |= planned.has_unusual_price;
+    request.allow_backdating |= planned.backdates_price;
+}
+
 /// Puts the place of the record in front of an error about it.
 pub(crate) fn with_place(document: &Document, status: Status) -> Status {
     let details = status.get_error_details();
@@ -212,28 +230,8 @@ pub(crate) fn with_place(document: &Document, status: Status) -> Status {
     Status::with_error_details(status.code(), message, details)
 }
 
-/// Says so if an edited price or discount keeps a start in the past.
-fn changed_past(difference: &pb::RecordDifference) -> Option<String> {
-    let start = |record: &Option<pb::Record>| match record.as_ref()?.kind.as_ref()? {
-        pb::record::Kind::Price(price) => price.valid_from_ms,
-        pb::record::Kind::Discount(discount) => discount.valid_from_ms,
-        _ => None,
-    };
-    let (before, after, name) =
-        (start(&difference.before)?, start(&difference.after)?, difference.name.as_ref()?);
-    (after <= before && before < only1mcp_tls::host::HostClock.now_ms()).then(|| {
-        format!(
-            "{} {} changes from {} on, which `ctl cost reprice` would apply to earlier calls; to keep its history, give it a later valid_from",
-            name.kind,
-            name.name,
-            crate::parse::time_text(after)
-        )
-    })
-}
-
 pub(super) fn warn(response: &pb::ApplyResponse) {
     crate::output::warn(&response.warnings);
-    crate::output::warn(&Vec::from_iter(response.differences.iter().filter_map(changed_past)));
 }
 
 fn record(document: &Document, response: &pb::ApplyResponse) -> Value {

@@ -9,7 +9,7 @@ use only1mcp_files::omissions::Mentions;
 use only1mcp_files::{Document, SecretPlaceholder, to_yaml};
 use only1mcp_proto::admin::{KnownRecord, record_difference::Action};
 
-use super::apply::{confirm, make, rehearse, warn};
+use super::apply::{allow, confirm, make, rehearse, warn};
 use super::differences::{summary, text};
 use super::files::{Environment, list};
 use super::single::{RecordArgs, find};
@@ -74,9 +74,9 @@ async fn apply(session: &Session, file: &Path, found: KnownRecord, write: WriteA
         );
     }
     warn(&planned);
-    if planned.shortens_retention {
+    if planned.shortens_retention || planned.has_unusual_price || planned.backdates_price {
         confirm(&planned)?;
-        request.allow_shorter_retention = true;
+        allow(&planned, &mut request);
     }
     let made = make(session, &document, request, write, async || Ok(())).await?;
     let sentence = format!("{}{}", text(&planned.differences), summary(&planned, true));

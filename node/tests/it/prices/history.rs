@@ -42,20 +42,23 @@ async fn scheduling_and_canceling_leave_the_present_price(site: &mut Site) {
 }
 
 async fn set_price_outranks_the_imported_one(site: &mut Site) {
-    let import = format!("price import {}", site.map_url);
+    let import = format!("price import {} --refresh never", site.map_url);
     let counts = |result: &Value| json!(["new", "changed", "unchanged", "kept"].map(|name| &result[name]));
     site.publish("0.002", &[]);
     let refused =
         site.cluster.try_ctl(1, &site.cluster.key("admin"), &["price", "import", &site.map_url]).await;
     assert!(refused.as_ref().unwrap_err().contains("https"), "{refused:?}");
-    assert_eq!(counts(&site.ctl(&format!("{import} --dry-run")).await), json!([1, 0, 0, 0]));
+    assert_eq!(
+        counts(&site.ctl(&format!("price import {} --dry-run", site.map_url)).await),
+        json!([1, 0, 0, 0])
+    );
     assert_eq!(counts(&site.ctl(&import).await), json!([1, 0, 0, 0]));
     assert_eq!(counts(&site.ctl(&import).await), json!([0, 0, 1, 0]));
     assert_eq!(site.call("bob", MODEL).await, "2");
 
     let partial = site
         .cluster
-        .ctl_text("price set contract --model openai/big --line uncached_input=1 --tenant acme")
+        .ctl_text("price set contract --model openai/big --line uncached_input=1/1M --tenant acme")
         .await;
     assert!(partial.contains("no price for output"), "{partial}");
     site.ctl("price set contract --model openai/big --line output=0.50/1k --free uncached_input --wait")
@@ -71,7 +74,12 @@ async fn set_price_outranks_the_imported_one(site: &mut Site) {
 }
 
 async fn schedule_refreshes_imported_prices(site: &mut Site) {
-    site.ctl(&format!("price import {} --refresh daily", site.map_url)).await;
+    let import = format!("price import {}", site.map_url);
+    for (flags, id) in
+        [(" --only other/*", "price-import"), ("", "price-import-2"), (" --only openai/*", "price-import-2")]
+    {
+        assert_eq!(site.ctl(&format!("{import}{flags}")).await["schedules"], json!([id]));
+    }
     site.publish("0.004", &[]);
     site.go_to(2).await;
     eventually("the schedule has run", async || {
@@ -79,6 +87,18 @@ async fn schedule_refreshes_imported_prices(site: &mut Site) {
     })
     .await;
     assert_eq!(site.call("bob", MODEL).await, "4");
+
+    for (price, is_refused) in [("4000", true), ("0.004", false)] {
+        site.publish(price, &[]);
+        let args = ["schedule", "run", "price-import-2", "--period", "yesterday", "--tenant", "acme"];
+        let _ = site.cluster.try_ctl(1, &site.cluster.root_key(), &args).await;
+        eventually("the list says whether the refresh fails", async || {
+            site.cluster.ctl_text("price list --tenant acme").await.contains("PRICE_UNUSUAL") == is_refused
+        })
+        .await;
+        assert_eq!(site.ctl("price show openai/big").await["lines"][0]["price"], "0.004");
+    }
+    site.ctl("delete schedule price-import-2").await;
 }
 
 async fn files_move_scheduled_prices_and_keep_imported_ones(site: &mut Site) {
@@ -94,7 +114,7 @@ async fn files_move_scheduled_prices_and_keep_imported_ones(site: &mut Site) {
     let pruning = site.cluster.ctl_text(&format!("{apply} --prune --dry-run --tenant globex")).await;
     assert!(pruning.contains("deletes records in the tenant acme"), "{pruning}");
 
-    let import = format!("price import {}", site.map_url);
+    let import = format!("price import {} --refresh never", site.map_url);
     for (scheduled, changed) in
         [(vec![((today + 30.days()).to_string(), "0.009".to_owned())], 1), (vec![], 1), (vec![], 0)]
     {
@@ -126,7 +146,6 @@ async fn edits_leave_what_they_do_not_name(site: &mut Site) {
     let statuses =
         async |site: &Site| fields(&site.ctl("price list --tool demo__kept --history").await, &["status"]);
     apply(site, 1, Some(start.to_string())).await;
-    assert!(apply(site, 2, Some(start.to_string())).await.contains("to keep its history"));
     site.ctl("price set kept --line call=3").await;
     site.ctl(&format!("price set kept --line call=4 --valid-from {start}")).await;
     site.ctl("price set kept --line call=5 --valid-from 30d").await;

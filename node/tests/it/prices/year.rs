@@ -96,7 +96,9 @@ impl Year {
             (item != MODEL && self.below(2) == 0).then(|| (1 + self.below(2), value - Decimal::new(25, 2)));
         let currency = if is_in_euros { "EUR" } else { "USD" };
         let subject = match item {
-            MODEL => format!("--model openai/big --free uncached_input --line output={value}"),
+            MODEL => format!(
+                "--model openai/big --free uncached_input --line output={value} --allow-unusual-price"
+            ),
             _ => format!("--tools {item} --line call={value}"),
         };
         let tier_line: String =
@@ -110,7 +112,9 @@ impl Year {
         let scheduled = later.map(|(day, value)| (day.to_string(), value.to_string()));
         println!("{}: import {present} {scheduled:?}", self.now.0);
         self.site.publish(&present.to_string(), scheduled.as_slice());
-        self.site.ctl(&format!("price import {}", self.site.map_url)).await;
+        self.site
+            .ctl(&format!("price import {} --refresh never --allow-unusual-price", self.site.map_url))
+            .await;
         let (now, history) = (self.tick(), self.history("imported"));
         history.withdraw_after(now);
         for (from, value) in [(now, present)].into_iter().chain(later.map(|(day, value)| ((day, 0), value))) {

@@ -5,10 +5,10 @@ use only1mcp_domain::price::{Meter, PriceLine, PriceVariant, TokenLimits};
 use serde_json::value::RawValue;
 
 use super::file::{Members, SkipReason};
-use super::variant::{REGIONAL_FACTOR, conditional_meter, input_ranges, variants};
+use super::variant::{conditional_meter, input_ranges, surcharged_geography, variants};
 
 /// The fields with a price per unit of a meter. Units: USD.
-const PRICES: [(&str, Meter); 7] = [
+const PRICES: [(&str, Meter); 12] = [
     ("input_cost_per_token", Meter::UncachedInput),
     ("cache_read_input_token_cost", Meter::CacheRead),
     ("cache_creation_input_token_cost", Meter::CacheWrite),
@@ -16,6 +16,11 @@ const PRICES: [(&str, Meter); 7] = [
     ("output_cost_per_token", Meter::Output),
     ("output_cost_per_reasoning_token", Meter::Reasoning),
     ("input_cost_per_request", Meter::Call),
+    ("input_cost_per_audio_token", Meter::AudioInput),
+    ("output_cost_per_audio_token", Meter::AudioOutput),
+    ("input_cost_per_image_token", Meter::ImageInput),
+    ("output_cost_per_image_token", Meter::ImageOutput),
+    ("code_interpreter_cost_per_session", Meter::Container),
 ];
 
 const SEARCH: &str = "search_context_cost_per_query";
@@ -44,7 +49,11 @@ pub(crate) fn text(fields: &Members<'_>, name: &str) -> Option<String> {
 /// Returns the prices of one model. Single prices that are left out go to `skipped`, in the order of the file. If a
 /// price cannot be read, the whole model is left out, because the other prices alone would make it too cheap.
 pub(super) fn model_prices(fields: &Members<'_>, skipped: &mut Vec<Skip>) -> Result<ModelPrices, Skip> {
-    if let Some(mode) = text(fields, "mode").filter(|mode| !TOKEN_MODES.contains(&mode.as_str())) {
+    // Some models return images in a chat.
+    let has_text =
+        ["input_cost_per_token", "output_cost_per_token"].iter().all(|name| fields.get(name).is_some());
+    let is_by_token = |mode: &str| TOKEN_MODES.contains(&mode) || (mode == "image_generation" && has_text);
+    if let Some(mode) = text(fields, "mode").filter(|mode| !is_by_token(mode)) {
         return Err((None, SkipReason::Mode { mode }));
     }
     if provider(fields).is_none() {
@@ -130,7 +139,7 @@ fn reason_to_skip(field: &str, raw: &RawValue, prices: &[(Meter, Exact)]) -> Opt
         all.is_some_and(|all| !all.is_empty() && all.iter().all(|one| prices.contains(one)))
     };
     match field {
-        REGIONAL_FACTOR if number(raw).is_ok() => return None,
+        _ if surcharged_geography(field).is_some() && number(raw).is_ok() => return None,
         _ if field.contains("uplift_multiplier") => return Some(SkipReason::Factor),
         _ if !field.contains("cost") && !field.contains("pricing") => return None,
         _ if raw.get() == "null" => return Some(SkipReason::Null),

@@ -263,3 +263,24 @@ fn conditional_prices_become_variants() {
     let reasons: Vec<_> = map.skipped.into_iter().map(|skipped| skipped.reason).collect();
     assert_eq!(reasons, [SkipReason::SearchSize]);
 }
+
+#[test]
+fn regional_surcharges_and_other_media_are_imported() {
+    let map = parsed(
+        r#"{"m": {
+            "litellm_provider": "p", "mode": "image_generation", "input_cost_per_token": 1, "output_cost_per_token": 2,
+            "input_cost_per_audio_token": 3, "input_cost_per_audio_token_priority": 4, "output_cost_per_image_token": 5,
+            "regional_processing_uplift_multiplier_eu": 1.1, "regional_processing_uplift_multiplier_us": 1.2
+        }}"#,
+    );
+    let entry = &map.entries[0].entry;
+    let lines: Vec<_> = entry.lines.iter().map(|line| format!("{} {}", line.meter, line.price)).collect();
+    assert_eq!(lines, ["uncached_input 1", "output 2", "audio_input 3", "image_output 5", "reasoning 2"]);
+    let expected = [
+        "input above 0, service_tier priority; audio_input: 4 for 1",
+        "input above 0, geography eu; factor 1.1",
+        "input above 0, geography us; factor 1.2",
+    ];
+    assert_eq!(entry.variants.iter().map(ToString::to_string).collect::<Vec<_>>(), expected);
+    assert_eq!(map.skipped, []);
+}

@@ -10,8 +10,12 @@ use super::model::{Skip, meter, number, object, paid_lines, whole_number};
 
 /// The service tiers that end the names of fields. The gateway does not forward batches.
 const SERVICE_TIERS: [&str; 4] = ["priority", "flex", "ultrafast", "balanced"];
-/// The surcharge of Vertex AI outside its global endpoint.
-pub(super) const REGIONAL_FACTOR: &str = "regional_endpoint_uplift_multiplier";
+
+/// Returns the geography whose surcharge a field states: Vertex AI's outside its global endpoint, or OpenAI's in one region.
+pub(super) fn surcharged_geography(field: &str) -> Option<&str> {
+    let is_vertex = field == "regional_endpoint_uplift_multiplier";
+    is_vertex.then_some(REGIONAL).or_else(|| field.strip_prefix("regional_processing_uplift_multiplier_"))
+}
 
 /// Returns the variants of a model, in an order that does not depend on the file's.
 pub(super) fn variants(fields: &Members<'_>) -> Result<Vec<PriceVariant>, Skip> {
@@ -59,8 +63,7 @@ fn of_field(field: &str, raw: &RawValue) -> Result<Vec<PriceVariant>, SkipReason
         "provider_specific_entry" => {
             object(raw).into_iter().flat_map(|fields| fields.0).filter_map(of_factor).collect()
         }
-        REGIONAL_FACTOR => of_factor((REGIONAL.to_owned(), raw)).into_iter().collect(),
-        _ => Vec::new(),
+        _ => Vec::from_iter(surcharged_geography(field).and_then(|name| of_factor((name.to_owned(), raw)))),
     })
 }
 

@@ -15,13 +15,16 @@ use crate::rejection::Rejection;
 use crate::reply::{Outcome, Reply};
 use crate::widgets::{PAGE_ROWS, ctl_command};
 
+const UNUSUAL: &str = "Unusual prices were left out:";
+
 /// Empty if every model has a price.
 pub(super) fn card(ctx: &Context, provider: &Provider, rejection: &Rejection) -> Markup {
     let count = unpriced(provider);
+    let is_refused = ["url", "map"].into_iter().any(|field| rejection.error(field).starts_with(UNUSUAL));
     let url = Field::text("url", "Price map")
-        .value(PUBLIC_MAP_URL)
+        .value(if is_refused { ctx.form.get("url") } else { PUBLIC_MAP_URL })
         .error(rejection.error("url"))
-        .hint("The gateway downloads it. Only the missing prices are imported.");
+        .hint("The gateway imports the missing prices now, and refreshes this provider's every day.");
     let file = Field::input("file", "file", "Or a file").error(rejection.error("map")).rich_hint(html! {
         "For a gateway without access to the internet: LiteLLM's " code { "model_prices_and_context_window.json" } "."
     });
@@ -30,8 +33,9 @@ pub(super) fn card(ctx: &Context, provider: &Provider, rejection: &Rejection) ->
         div data-file-into="map" { (file) }
         noscript { (Field::text_area("map", "Without JavaScript, paste the file here", 4).code()) }
         input type="hidden" name="map";
+        @if is_refused { (Field::checkbox("unusual", "These unusual prices are correct", false)) }
         div.actions { button.button.primary { "Import prices" } }
-        (ctl_command(&["price", "import", "--tenant", &ctx.tenant, "--refresh", "daily"]))
+        (ctl_command(&["price", "import", "--tenant", &ctx.tenant]))
     };
     let form = ctx.post_form(&format!("{}/prices", path(&provider.upstream.id)), fields);
     let title = format!("{} no price", format::quantity(count, "model has", "models have"));
@@ -57,12 +61,17 @@ pub(super) async fn submit(ctx: &Context) -> Outcome {
         tenant: ctx.tenant.clone(),
         source: Some(source),
         models,
+        allow_unusual_price: !ctx.form.get("unusual").is_empty(),
         ..Default::default()
     };
     let result = match Box::pin(send(ctx, request)).await {
         Err(status) if status.code() == Code::InvalidArgument => return reject(status.message()),
         result => result?,
     };
+    if let Some(one) = result.refused.iter().find(|one| one.code == "PRICE_UNUSUAL") {
+        let problem = format!("{UNUSUAL} for {}, {}.", visible(&one.price), one.message);
+        return page(ctx, &*load(ctx).await?, Markup::default(), &Rejection::at(field, problem));
+    }
     if result.added + result.changed + result.unchanged + result.kept == 0 {
         return reject(&format!(
             "This map has none of the missing prices, such as {}. Use Set price below.",
@@ -73,6 +82,10 @@ pub(super) async fn submit(ctx: &Context) -> Outcome {
     let problems: Vec<String> = refused.chain(result.skipped.iter().map(skipped_text)).collect();
     let imported = result.written.saturating_sub(result.refused.len() as u64);
     let done = format!("Imported {}.", format::quantity(imported, "price", "prices"));
+    let done = result
+        .warnings
+        .iter()
+        .fold(done, |text, warning| format!("{text} {}", crate::text::as_sentence(warning)));
     if problems.is_empty() {
         return Reply::redirect(url, done);
     }

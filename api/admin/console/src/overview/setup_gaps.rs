@@ -58,6 +58,17 @@ pub(super) async fn unpriced(ctx: &Context) -> Findings {
         ),
         url: ctx.link("tools", &[]),
     }));
+    if ctx.may(&pb::prices_methods::LIST_PRICES) {
+        let request =
+            pb::ListPricesRequest { tenant: ctx.tenant.clone(), page_size: 1, ..Default::default() };
+        findings.extend(ctx.admin.call(request).await?.warnings.iter().map(|warning| Finding {
+            tone: Tone::Warning,
+            icon: icons::LuTag,
+            title: "Prices are not being refreshed".to_owned(),
+            detail: crate::text::as_sentence(&visible(warning)),
+            url: ctx.link("prices", &[]),
+        }));
+    }
     Ok(findings)
 }
 

@@ -10,7 +10,7 @@ use super::draft_state::DraftState;
 use super::rehearsal;
 use super::save::NAME_FIELD;
 use super::submit::{BACK, OPERATION_FIELD, SAVE};
-use super::target::{SHORTEN_FIELD, Target};
+use super::target::{BACKDATE_FIELD, SHORTEN_FIELD, Target, UNUSUAL_FIELD};
 use super::values::Values;
 use crate::free_prices;
 use crate::reply::Outcome;
@@ -60,6 +60,8 @@ pub(super) async fn show(target: &Target<'_>, edit: Option<(&DraftState, &pb::Re
             @if dry_run.shortens_retention {
                 (Field::checkbox(SHORTEN_FIELD, "Shorten retention, and permanently drop the older audit events", false).required())
             }
+            @if dry_run.has_unusual_price { (Field::checkbox(UNUSUAL_FIELD, "This unusual price is correct", false).required()) }
+            @if dry_run.backdates_price { (Field::checkbox(BACKDATE_FIELD, "Correct its history", false).required()) }
         } @else {
             (warnings(&dry_run.warnings))
             (panel(Empty::new(icons::LuCheck, "Nothing would change", "There is nothing to save.")))

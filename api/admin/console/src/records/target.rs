@@ -16,8 +16,10 @@ use crate::error::ConsoleError;
 const REVISION_FIELD: &str = "_revision";
 const BASE_FIELD: &str = "_base";
 const RETURN_FIELD: &str = "_return";
-/// The checkbox that confirms a shorter retention.
+/// The checkboxes that confirm a shorter retention, an unusual price, and a change of a price's history.
 pub(super) const SHORTEN_FIELD: &str = "_shorten";
+pub(super) const UNUSUAL_FIELD: &str = "_unusual";
+pub(super) const BACKDATE_FIELD: &str = "_backdate";
 
 pub(super) struct Target<'v> {
     pub(super) ctx: &'v Context,
@@ -132,8 +134,15 @@ impl<'v> Target<'v> {
         options: Option<pb::WriteOptions>,
     ) -> pb::ApplyRequest {
         let options = options.map(|options| pb::WriteOptions { if_revision: Some(self.revision), ..options });
-        let allow_shorter_retention = !self.ctx.form.get(SHORTEN_FIELD).is_empty();
-        let mut request = pb::ApplyRequest { options, allow_shorter_retention, ..Default::default() };
+        let [allow_shorter_retention, allow_unusual_price, allow_backdating] =
+            [SHORTEN_FIELD, UNUSUAL_FIELD, BACKDATE_FIELD].map(|name| !self.ctx.form.get(name).is_empty());
+        let mut request = pb::ApplyRequest {
+            options,
+            allow_shorter_retention,
+            allow_unusual_price,
+            allow_backdating,
+            ..Default::default()
+        };
         match record {
             Some(record) => request.records.push(whole_record(record.clone())),
             None => request.delete.push(pb::RecordName {

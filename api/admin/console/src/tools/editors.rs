@@ -1,5 +1,6 @@
 //! Defaults and wording of restrictions and prices in the generated editor.
 
+use only1mcp_domain::price::Meter;
 use only1mcp_files::editor::Draft;
 
 use crate::records::{Custom, Wording};
@@ -49,6 +50,10 @@ fn price_wording(draft: &Draft, path: &str) -> Wording {
         draft.text(&format!("{line}.meter")) == "call"
             && ["", "0", "1"].contains(&draft.text(&format!("{line}.unit")))
     };
+    if path.ends_with(".unit") {
+        let hint = Some("How many units the price is for. Empty: a million tokens, or one of anything else.");
+        return Wording { hint, ..Wording::default() };
+    }
     match path.strip_suffix(".price").is_some_and(is_per_call) {
         true => Wording {
             label: Some("Price per call"),
@@ -59,8 +64,18 @@ fn price_wording(draft: &Draft, path: &str) -> Wording {
     }
 }
 
-/// The first line was not the person's choice. It is dropped if they priced something else, and 0 makes calls free.
+/// Tokens are priced by the million, as providers list them.
 fn complete_price(draft: &mut Draft) {
+    let of_tokens = draft.iter().filter(|(_, text)| Meter::parse(text.trim()).is_some_and(Meter::is_token));
+    let units = Vec::from_iter(
+        of_tokens.filter_map(|(path, _)| Some(format!("{}.unit", path.strip_suffix(".meter")?))),
+    );
+    for unit in units {
+        if draft.text(&unit).is_empty() {
+            draft.set(&unit, "1000000");
+        }
+    }
+    // The first line was not the person's choice. It is dropped if they priced something else, and 0 makes calls free.
     if draft.text("lines.0.meter") != "call" {
         return;
     }
@@ -72,5 +87,30 @@ fn complete_price(draft: &mut Draft) {
         draft.remove("lines.0");
         let row = draft.add_row("free");
         draft.set(&row, "call");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tokens_without_a_unit_are_priced_by_the_million() {
+        let lines = [
+            ("lines.0", "output", ""),
+            ("lines.1", "cache_read", "1"),
+            ("lines.2", "search", ""),
+            ("variants.0.lines.0", "output", ""),
+        ];
+        let mut draft = Draft::default();
+        for (line, meter, unit) in lines {
+            draft.set(&format!("{line}.meter"), meter);
+            draft.set(&format!("{line}.unit"), unit);
+        }
+        complete_price(&mut draft);
+        assert_eq!(
+            lines.map(|(line, ..)| draft.text(&format!("{line}.unit"))),
+            ["1000000", "1", "", "1000000"]
+        );
     }
 }

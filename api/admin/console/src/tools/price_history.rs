@@ -1,7 +1,7 @@
 //! The prices of a tenant, and the history of one tool's or model's.
 
 use maud::{Markup, html};
-use only1mcp_design::{Empty, Field, Table, Tone, badge, format, icons};
+use only1mcp_design::{Empty, Field, Table, Tone, badge, callout, format, icons};
 use only1mcp_domain::price::Meter;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
@@ -15,7 +15,7 @@ use crate::error::ConsoleError;
 use crate::list::WINDOW_ROWS;
 use crate::page::Page;
 use crate::reply::Outcome;
-use crate::text::capitalized;
+use crate::text::{as_sentence, capitalized};
 use crate::widgets::{PAGE_PARAM, panel};
 
 pub(super) const PATH: &str = "prices";
@@ -121,6 +121,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         } else {
             ctx.link_button("tools", "primary", "Set prices")
         })
+        .add(html! { @for warning in &found.warnings { (callout(Tone::Warning, as_sentence(&visible(warning)))) } })
         .add(ctx.filters(
             Field::input("search", "item", "Tool or model").value(item).placeholder("Its full name"),
         ))
