@@ -177,6 +177,9 @@ pub struct MemberObservation {
 pub trait ClusterPort: Send + Sync + 'static {
     fn node(&self) -> NodeId;
 
+    /// Returns the leader, as far as this node knows.
+    fn leader(&self) -> Option<NodeId>;
+
     /// Returns the state that this node last applied, however old it is.
     fn view(&self) -> View;
 

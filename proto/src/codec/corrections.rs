@@ -16,7 +16,7 @@ wire_enum!(
     AdjustmentKind,
     log::AdjustmentKind,
     "AdjustmentKind",
-    [Refund, Reprice, Restore, OpeningBalance, Reassign]
+    [Refund, Reprice, Restore, OpeningBalance, Reassign, FirstPrice]
 );
 wire_enum!(CostBasis, log::CostBasis, "CostBasis", [Reported, Estimated, Hold, Unpriced]);
 

@@ -105,6 +105,11 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
         Command::AdjustClock(only1mcp_domain::model::ClockAdjustment::Return) => Node { node: None },
         Command::ForceClose { .. } | Command::AdjustClock(_) => operator(),
         Command::CorrectCost(correction) => within(&correction.tenant, CostBudgetSet),
+        Command::CorrectCosts(batch)
+            if matches!(actor.via, Via::Node(_)) && batch.has_only_first_prices() =>
+        {
+            Node { node: None }
+        }
         Command::CorrectCosts(batch) => within(&batch.tenant, CostBudgetSet),
         Command::CloseMonth(close) => match actor.via {
             Via::Node(_) => Node { node: None },

@@ -72,6 +72,7 @@ fn check(state: &State, CorrectCosts { tenant, if_revision, corrections, reason 
     ensure(!is_counting, "tenant", "has a budget that is still counting earlier usage: try again shortly")?;
     ensure(!corrections.is_empty(), "corrections", "is empty")?;
     list_of("corrections", corrections.len(), limits::CORRECTIONS_PER_ENTRY_MAX)?;
+    let closed_until = state.months_closed_until(tenant);
     corrections.iter().try_for_each(|Correction { record, adjustment, charges }| {
         ensure_cost_record_kept(state, tenant, *record)?;
         ensure(adjustment.action != AdjustmentKind::OpeningBalance, "action", "corrects no record")?;
@@ -84,7 +85,16 @@ fn check(state: &State, CorrectCosts { tenant, if_revision, corrections, reason 
             && adjustment.parts.is_empty()
             && adjustment.action != AdjustmentKind::Reassign;
         ensure(is_older || state.feature_level() >= limits::RELEASE_36, "action", "needs feature level 36")?;
-        list_of("parts", adjustment.parts.len(), 2 * Meter::ALL.len())?;
+        if adjustment.action == AdjustmentKind::FirstPrice {
+            ensure(
+                state.feature_level() >= limits::FEATURE_LEVEL_DEFAULTS,
+                "action",
+                "needs feature level 37",
+            )?;
+            ensure(closed_until.is_none_or(|end| record.at >= end), "record", "is in a closed month")?;
+        }
+        let meters = adjustment.parts.iter().map(|part| part.meter).chain([Meter::Search]);
+        list_of("parts", adjustment.parts.len(), 2 * Meter::count_max(meters))?;
         for label in adjustment.owner.iter().flat_map(|(cost_center, team)| [cost_center, team]) {
             text("owner", label, limits::LABEL_BYTES_MAX)?;
         }

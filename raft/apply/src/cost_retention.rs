@@ -38,7 +38,12 @@ pub(super) fn expire_due(change: &mut Change<'_>, horizon_before: TimestampMs, i
     if !is_new_day && !is_requested {
         return;
     }
-    let held = change.state.tenants_with_legal_holds();
+    let mut held = change.state.tenants_with_legal_holds();
+    // No month is left out of a tenant's statements. The leader closes such months, which releases their records.
+    let due = change.state.costs_due_before().unwrap_or(old);
+    held.extend(
+        change.state.tenants.keys().filter(|one| change.state.has_unbilled_before(one, due)).cloned(),
+    );
     if !held.is_empty() && change.state.feature_level() < limits::release_35::AUTHORITY {
         return;
     }

@@ -18,9 +18,9 @@ fn is_by_tenant(change: &Change<'_>) -> bool {
     change.state.feature_level() >= limits::RELEASE_36 && !change.actor().tenant.is_system()
 }
 
-/// Whether the request may lower what is posted on the account.
+/// Whether the request may lower what is posted on the account. A node posts first prices, which a tenant may have set.
 pub(crate) fn may_refund(change: &Change<'_>, account: &AccountKey) -> bool {
-    !(account.limit.is_set_by_operators() && is_by_tenant(change))
+    !(account.limit.is_set_by_operators() && (is_by_tenant(change) || change.node().0 != 0))
 }
 
 /// Checks a price, discount or metering that a request has stored or deleted.

@@ -17,3 +17,4 @@ pub(crate) mod report;
 mod scope;
 pub(crate) mod session;
 pub(crate) mod source;
+pub(crate) mod upkeep;

@@ -1,17 +1,21 @@
 //! Computes a month's statements and proposes them. Any node can continue a closing that another one began.
 
-use only1mcp_chargeback::{ChargebackError, Closing, Month, Progress, Purpose, Statement, Tally, Terms};
+use only1mcp_chargeback::{
+    ChargebackError, Closing, Month, Progress, Purpose, Statement, Tally, Terms, next_open_month,
+};
 use only1mcp_domain::command::{Actor, Command, Entry};
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::ClosedMonth;
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_repair::Counted;
 use only1mcp_totals::CostHistory;
 use tokio::time::{Duration, Instant};
 
 use super::stored;
 use crate::core::Core;
+use crate::costs::repair::first_prices;
 use crate::costs::source::PortSource;
 use crate::error::{self, AdminError};
 use crate::ports::{Consistency, View};
@@ -62,14 +66,16 @@ pub(super) async fn compute(
     let source = PortSource { ports: &core.ports, deadline: None };
     let history = CostHistory::new(&source, state, tenant);
     let audit = stored::Trail(core);
-    let tally = match purpose {
+    let is_preview = matches!(purpose, Purpose::Preview);
+    let history = if is_preview { history.with_cache(&core.cost_reports) } else { history };
+    let mut tally = match purpose {
         Purpose::Close => Box::pin(Tally::read(&history, &audit, &terms, &earlier, progress)).await?,
         Purpose::Preview => {
-            let history = history.with_cache(&core.cost_reports);
             Box::pin(Tally::preview(&history, &audit, &terms, &earlier, progress, &core.statement_previews))
                 .await?
         }
     };
+    Box::pin(Tally::add_groups(&mut tally, &history, (state, tenant), &terms)).await?;
     let closing = tokio::task::spawn_blocking(move || Closing::new(&tally, &terms, &earlier));
     Ok(closing.await.map_err(|_| AdminError::Stopped)??)
 }
@@ -82,7 +88,8 @@ pub(super) async fn close(
     month: Month,
     progress: Progress<'_>,
 ) -> Result<ClosedMonth, AdminError> {
-    // Each round issues statements, or finds that another node has.
+    let mut has_first_prices = false;
+    // Each round counts first prices, issues statements, or finds that another node has.
     loop {
         let state = newest(core).await?.state;
         check_available(&state, tenant)?;
@@ -96,6 +103,15 @@ pub(super) async fn close(
             }
             None => (Terms::new(&state, tenant, month, Purpose::Close)?, 0),
         };
+        if !has_first_prices {
+            // A price that was just set would otherwise miss the month for good.
+            has_first_prices =
+                match Box::pin(first_prices::count(core, &state, tenant, Counted::default())).await {
+                    Err(AdminError::PreviewOutdated) => false,
+                    counted => counted.map(|_| true)?,
+                };
+            continue;
+        }
         let closing = compute(core, &state, tenant, terms, Purpose::Close, progress).await?;
         match issue(core, actor, &closing, issued, &policy_template(&state, tenant)).await {
             Ok(()) | Err(AdminError::Rejected(Rejection::AlreadyExists { .. })) => {}
@@ -105,6 +121,17 @@ pub(super) async fn close(
             }
             Err(error) => return Err(error),
         }
+    }
+}
+
+/// Closes the months that keep the tenant's cost records from expiring.
+pub(crate) async fn close_overdue(core: &Core, tenant: &TenantId) -> Result<(), AdminError> {
+    loop {
+        let state = core.ports.cluster.view().state;
+        let is_overdue = state.has_unbilled_before(tenant, state.retention.costs_expired_before)
+            && !state.tenants_with_legal_holds().contains(tenant);
+        let Some(month) = next_open_month(&state, tenant).filter(|_| is_overdue) else { return Ok(()) };
+        Box::pin(close(core, None, tenant, month, &|_| ())).await?;
     }
 }
 

@@ -10,6 +10,6 @@ pub(crate) mod provider;
 mod render;
 mod stored;
 
-pub(crate) use close::{newest, step_deadline};
+pub(crate) use close::{close_overdue, newest, step_deadline};
 pub use port::NodeStatements;
 pub(crate) use render::check_policy;

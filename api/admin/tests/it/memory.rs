@@ -141,6 +141,10 @@ impl ClusterPort for Memory {
         NodeId(1)
     }
 
+    fn leader(&self) -> Option<NodeId> {
+        Some(NodeId(1))
+    }
+
     fn view(&self) -> View {
         let state = self.state();
         let now = state.log_time.max(TimestampMs(NOW_MS));

@@ -84,6 +84,7 @@ impl Closing {
                 markup: unit.text(*markup),
                 total: unit.text(sum([*subtotal, *markup])?),
                 shares: StatementShare::list(&one.shares),
+                groups: tally.groups.get(one.cost_center).cloned().unwrap_or_default(),
             };
             statements
                 .push(IssuedStatement { cost: one.cost.0, content: fit(statement, one, *subtotal, unit)? });

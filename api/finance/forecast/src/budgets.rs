@@ -9,7 +9,7 @@ use only1mcp_domain::time::{DAY_MS, TimestampMs, Zones};
 use only1mcp_domain::{State, limits};
 use only1mcp_totals::{CostHistory, Source, account_key};
 
-use crate::history::{DAYS_READ, History, by_call_date, day_before};
+use crate::history::{DAYS_READ, History, by_call_date, day_before, readings, used};
 use crate::profile::{Estimate, Method, Profile};
 
 /// How far a forecast looks ahead for a budget whose period never ends.
@@ -72,10 +72,14 @@ pub async fn forecast_budgets<'s, S: Source>(
             break;
         }
         let (from, to) = day_before(now, ago);
-        let posted = costs.posted_on_budgets(from, to).await?.groups;
+        let mut posted = Vec::new();
+        for costs in readings(costs) {
+            posted.push(costs.posted_on_budgets(from, to).await?.groups);
+        }
         for account in &mut accounts {
             account.days = account.days.take().and_then(|(key, mut days)| {
-                days.push(posted.cost_of(&key)?.0);
+                let amounts: Option<Vec<_>> = posted.iter().map(|one| Some(one.cost_of(&key)?.0)).collect();
+                days.push(used(&amounts?, from < account.period.start));
                 Some((key, days))
             });
         }

@@ -28,7 +28,7 @@ pub async fn forecast_costs<S: Source>(
     now: TimestampMs,
 ) -> Result<CostForecast, S::Error> {
     let costs = &by_call_date(costs, period.start, now).await?;
-    let history = History::read(costs, filter, now).await?;
+    let history = History::read(costs, filter, period.start, now).await?;
     let query = Breakdown { from: period.start, to: period.end, by: &[], filter, limit: None };
     let report = costs.breakdown(&query).await?;
     let Sums { cost: spent, shares, .. } = report.groups.total()?;

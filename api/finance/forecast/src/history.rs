@@ -1,5 +1,6 @@
 //! The amounts of recent days, on which forecasts and baselines rest.
 
+use only1mcp_domain::cost::AdjustmentKind::{self, Refund, Restore};
 use only1mcp_domain::time::{DAY_MS, TimestampMs};
 use only1mcp_totals::{Breakdown, Condition, CostHistory, Source};
 
@@ -32,15 +33,39 @@ impl History {
     pub(crate) async fn read<S: Source>(
         costs: &CostHistory<'_, S>,
         filter: &[Condition<'_>],
+        period_start: TimestampMs,
         now: TimestampMs,
     ) -> Result<Self, S::Error> {
         let mut days = Vec::new();
         for ago in 1..=DAYS_READ {
             let (from, to) = day_before(now, ago);
-            let report = costs.breakdown(&Breakdown { from, to, by: &[], filter, limit: None }).await?;
-            days.push(report.groups.total_cost()?.0);
+            let mut amounts = Vec::new();
+            for costs in readings(costs) {
+                let report = costs.breakdown(&Breakdown { from, to, by: &[], filter, limit: None }).await?;
+                amounts.push(report.groups.total_cost()?.0);
+            }
+            days.push(used(&amounts, from < period_start));
         }
         Ok(Self::new(&days))
+    }
+}
+
+/// Returns the costs as [`used`] needs them: with all corrections, without refunds, and without restores either.
+pub(crate) fn readings<'a, S: Source>(costs: &CostHistory<'a, S>) -> Vec<CostHistory<'a, S>> {
+    const LEFT_OUT: [&[AdjustmentKind]; 3] = [&[], &[Refund], &[Refund, Restore]];
+    let count = if costs.may_have_corrections() { LEFT_OUT.len() } else { 1 };
+    LEFT_OUT.into_iter().take(count).map(|kinds| costs.without(kinds)).collect()
+}
+
+/// Returns the use of a day from its [`readings`]. A refund for an earlier period says nothing about use in this one.
+pub(crate) fn used(amounts: &[i128], is_before_period: bool) -> i128 {
+    match *amounts {
+        // A restore is left out only as far as it undoes refunds.
+        [charged, without_refunds, without_both] if is_before_period => {
+            without_both.min(without_refunds).max(charged)
+        }
+        [charged, ..] => charged,
+        [] => 0,
     }
 }
 
@@ -68,6 +93,13 @@ mod tests {
     fn history_begins_after_the_first_day_with_use() {
         assert_eq!(History::new(&[5, 0, -2, 7, 1, 0, 0]).days(), [5, 0, 0, 7]);
         assert!(History::new(&[0; 35]).days().is_empty() && History::new(&[9, 0]).days().is_empty());
+    }
+
+    #[test]
+    fn refunds_lower_only_the_days_of_the_period() {
+        let (refunded, refund_undone, repricing_undone) = ([0, 9, 9], [9, 18, 9], [9, 9, 900]);
+        assert_eq!([refunded, refund_undone, repricing_undone].map(|day| used(&day, true)), [9; 3]);
+        assert_eq!(used(&refunded, false), 0);
     }
 
     #[test]

@@ -64,7 +64,7 @@ impl Baseline {
         now: TimestampMs,
     ) -> Result<Self, S::Error> {
         let costs = &by_call_date(costs, now, now).await?;
-        let days = History::read(costs, &[], now).await?.days().len() as u64;
+        let days = History::read(costs, &[], TimestampMs(0), now).await?.days().len() as u64;
         let (today, by) = (day_before(now, 0), by.to_vec());
         Self { rule, today, days, by, usual: BTreeMap::new(), usual_of_others: None }.filled(costs, &[]).await
     }

@@ -130,7 +130,12 @@ impl Corrections {
         net.is_refunded = match correction.adjustment.as_ref().map(|of| of.action) {
             None | Some(AdjustmentKind::Refund) => true,
             Some(AdjustmentKind::Reassign) => net.is_refunded,
-            Some(AdjustmentKind::Reprice | AdjustmentKind::Restore | AdjustmentKind::OpeningBalance) => false,
+            Some(
+                AdjustmentKind::Reprice
+                | AdjustmentKind::FirstPrice
+                | AdjustmentKind::Restore
+                | AdjustmentKind::OpeningBalance,
+            ) => false,
         };
         if let Some(of) = &correction.adjustment {
             *has_adjustment = true;

@@ -12,7 +12,7 @@ use prost::Message as _;
 
 use crate::balance::{Balance, Corrections, add_charge};
 use crate::difference::Difference;
-use crate::reprice::Repricer;
+use crate::reprice::{Repricer, depends_on_month};
 use crate::source::RepairSource;
 use crate::summary::{Skip, Summary};
 
@@ -51,6 +51,10 @@ impl Planned {
     }
 }
 
+fn uses_prices(action: AdjustmentKind) -> bool {
+    matches!(action, AdjustmentKind::Reprice | AdjustmentKind::FirstPrice | AdjustmentKind::Restore)
+}
+
 pub struct Planner<'a, S> {
     repair: &'a Repair<'a, S>,
     scan: Scan<'a, S>,
@@ -60,15 +64,32 @@ pub struct Planner<'a, S> {
 
 impl<'a, S: RepairSource> Planner<'a, S> {
     pub fn new(repair: &'a Repair<'a, S>) -> Result<Self, S::Error> {
-        let Repair { zones, state, tenant, period: (mut from, to), .. } = *repair;
-        let is_reprice = repair.action == AdjustmentKind::Reprice;
-        if is_reprice && from <= state.log_time {
+        let Repair { zones, state, action, period: (mut from, _), .. } = *repair;
+        let reads_month =
+            action == AdjustmentKind::Reprice || (uses_prices(action) && depends_on_month(state));
+        if reads_month && from <= state.log_time {
             from = zones.period("UTC", PeriodKind::Month, from).ok_or(TotalsError::OutsideCalendar)?.start;
         }
-        let counted_from = repair.history.expired_since(from).unwrap_or(from);
+        Ok(Self::reading_from(repair, from))
+    }
+
+    fn reading_from(repair: &'a Repair<'a, S>, from: TimestampMs) -> Self {
+        let Repair { state, tenant, history, action, period: (_, to), .. } = *repair;
+        let counted_from = history.expired_since(from).unwrap_or(from);
         let repricer =
-            is_reprice.then(|| Repricer::new(repair.history.source(), state, tenant, counted_from));
-        Ok(Self { repair, scan: repair.history.scan(from, to), repricer, records_read: 0 })
+            uses_prices(action).then(|| Repricer::new(history.source(), state, tenant, counted_from));
+        Self { repair, scan: history.scan(from, to), repricer, records_read: 0 }
+    }
+
+    /// Whether any call gets a first price. Unlike its amount, that does not depend on the calls before the period.
+    pub async fn finds_any(repair: &'a Repair<'a, S>) -> Result<bool, S::Error> {
+        let (mut planner, mut skipped) = (Self::reading_from(repair, repair.period.0), Summary::default());
+        while let Some(page) = planner.next(&mut skipped).await? {
+            if !page.is_empty() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Returns the corrections for the next page, and `None` at the end. Skipped records are added to `summary`.
@@ -101,10 +122,18 @@ impl<'a, S: RepairSource> Planner<'a, S> {
             return Ok(None);
         }
         let after = match &mut self.repricer {
-            Some(repricer) => repricer.reprice(record, &before).await?,
+            Some(repricer) if action == AdjustmentKind::Reprice => repricer.reprice(record, &before).await?,
+            Some(repricer) if action == AdjustmentKind::FirstPrice => {
+                repricer.price_first(record, &before).await?
+            }
+            // Restoring undoes what people have corrected, so a first price stays.
+            Some(repricer) if before.prices.is_some() || before.is_refunded => {
+                let posted = Balance::as_posted(record)?;
+                Ok(repricer.price_first(record, &posted).await?.unwrap_or(posted))
+            }
+            Some(_) => Ok(Balance::as_posted(record)?),
             None if action == AdjustmentKind::Refund => Ok(Balance::refunded()),
-            None if action == AdjustmentKind::Reassign => self.reassigned(record, &before),
-            None => Ok(Balance::as_posted(record)?),
+            None => self.reassigned(record, &before),
         };
         let owners =
             record.cost.as_deref().zip(after.as_ref().ok().filter(|after| after.basis.is_some())).map(

@@ -7,10 +7,13 @@ use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::cost::{Cost, CostBasis, CostRecord, MonthUsage, PricedLine};
 use only1mcp_domain::ids::{DiscountId, PriceId, TenantId};
 use only1mcp_domain::money::PicoUsd;
-use only1mcp_domain::price::{Amounts, FREE_CALLS, Meter, PriceBook, PriceEntry, Quote, QuoteLine, Validity};
+use only1mcp_domain::price::{
+    Amounts, DiscountKind, FREE_CALLS, Meter, PriceBook, PriceEntry, Quote, QuoteLine, Validity,
+};
 use only1mcp_domain::time::TimestampMs;
 
 use crate::balance::{Balance, Prices};
+use crate::first_price::LaterPrices;
 use crate::source::RepairSource;
 use crate::summary::Skip;
 
@@ -19,13 +22,23 @@ const CALL_MS_MAX: u64 = 3_600_000;
 /// The audit events that one lookup reads, because the next records need them too.
 const EVENTS_AHEAD: u64 = 255;
 
+/// A quote, and the provider and model that it is for if the record names others.
+pub(crate) type Quoted = (Quote, Option<(String, String)>);
+
+/// Whether the cost of a call can depend on the earlier calls of its month.
+pub(crate) fn depends_on_month(state: &State) -> bool {
+    state.prices.values().any(|price| price.value.has_tiers())
+        || state.discounts.values().any(|discount| matches!(discount.value.kind, DiscountKind::Volume(_)))
+}
+
 pub(crate) struct Repricer<'a, S> {
     source: &'a S,
-    state: &'a State,
-    tenant: &'a TenantId,
+    pub(crate) state: &'a State,
+    pub(crate) tenant: &'a TenantId,
     book: PriceBook,
+    pub(crate) later: LaterPrices,
     /// The usage of the calls so far, for tiers and volume discounts.
-    used: MonthUsage,
+    pub(crate) used: MonthUsage,
     has_tiers: bool,
     /// `used` lacks the calls before this time.
     counted_from: TimestampMs,
@@ -40,11 +53,13 @@ impl<'a, S: RepairSource> Repricer<'a, S> {
         tenant: &'a TenantId,
         counted_from: TimestampMs,
     ) -> Self {
+        let book = PriceBook::of(state);
         Self {
             source,
             state,
             tenant,
-            book: PriceBook::of(state),
+            later: LaterPrices::new(state, tenant, book.clone()),
+            book,
             used: MonthUsage::default(),
             has_tiers: state.prices.values().any(|price| price.value.has_tiers()),
             counted_from,
@@ -55,7 +70,8 @@ impl<'a, S: RepairSource> Repricer<'a, S> {
     /// Must see every call from the start of the month, each after it was repriced.
     pub(crate) fn count(&mut self, cost: &Cost, at: TimestampMs) {
         // A call counts under the price that should have applied to it.
-        let quote = self.has_tiers.then(|| self.quote(cost, at)).flatten();
+        let mut quote = self.has_tiers.then(|| self.quote(cost, at)).flatten();
+        quote.iter_mut().for_each(|quoted| self.complete(quoted, cost, &cost.lines, at));
         let lines = quote.iter().flat_map(|(quote, _)| &quote.lines);
         let prices = lines
             .filter_map(|line| line.rate.as_ref().map(|rate| (line.meter, &rate.price, rate.price_version)));
@@ -73,21 +89,36 @@ impl<'a, S: RepairSource> Repricer<'a, S> {
         if now.is_refunded {
             return Ok(Err(Skip::Refunded));
         }
+        let (at, quoted) = self.quote_at_start(record, cost, now).await?;
+        Ok(quoted.and_then(|(quote, model)| Ok(Balance { model, ..self.balance(cost, now, &quote, at)? })))
+    }
+
+    /// Returns when a call began, and the prices of that time. What they leave unpriced has its first price.
+    pub(crate) async fn quote_at_start(
+        &mut self,
+        record: &CostRecord,
+        cost: &Cost,
+        now: &Balance,
+    ) -> Result<(TimestampMs, Result<Quoted, Skip>), S::Error> {
         let before = |ms: u64| TimestampMs(record.observed_at.0.saturating_sub(ms));
         let (mut at, mut quote) = (before(0), self.quote(cost, before(0)));
         if quote != self.quote(cost, before(CALL_MS_MAX)) {
             at = before(self.duration_ms(record.audit_index.0).await?);
             quote = self.quote(cost, at);
         }
-        let Some((mut quote, model)) = quote else {
-            return Ok(Err(if cost.kind == ItemKind::Model { Skip::VariantUnknown } else { Skip::NoPrice }));
+        let Some(mut quoted) = quote else {
+            return Ok((
+                at,
+                Err(if cost.kind == ItemKind::Model { Skip::VariantUnknown } else { Skip::NoPrice }),
+            ));
         };
+        self.complete(&mut quoted, cost, now.prices.as_ref().map_or(&cost.lines, |of| &of.lines), at);
         // Content outside a call costs only its tokens.
-        quote.lines.retain(|line| line.meter == Meter::Output || !cost.delivered);
-        Ok(self.balance(cost, now, &quote, at).map(|balance| Balance { model, ..balance }))
+        quoted.0.lines.retain(|line| line.meter == Meter::Output || !cost.delivered);
+        Ok((at, Ok(quoted)))
     }
 
-    fn quote(&self, cost: &Cost, at: TimestampMs) -> Option<(Quote, Option<(String, String)>)> {
+    fn quote(&self, cost: &Cost, at: TimestampMs) -> Option<Quoted> {
         self.book.quote_recorded(self.tenant, cost, &self.used.of(self.tenant, cost.month), at)
     }
 
@@ -157,7 +188,7 @@ impl<'a, S: RepairSource> Repricer<'a, S> {
 }
 
 /// The built-in price of free calls only stands for a missing one.
-fn set_price(line: &PricedLine) -> Option<&PriceId> {
+pub(crate) fn set_price(line: &PricedLine) -> Option<&PriceId> {
     line.price.as_ref().filter(|id| id.as_str() != FREE_CALLS || line.pico_usd.0 > 0)
 }
 
@@ -184,7 +215,7 @@ fn have_same_versions(one: &Prices, other: &Prices) -> bool {
         && one.lines.iter().filter_map(version).eq(other.lines.iter().filter_map(version))
 }
 
-fn prices_of(cost: &Cost, quote: &Quote) -> Result<Prices, Skip> {
+pub(crate) fn prices_of(cost: &Cost, quote: &Quote) -> Result<Prices, Skip> {
     let (recorded, mut quote) = (cost.usage(), quote.clone());
     // A free call that was recorded for a token budget has no lines.
     let has_run = cost.estimated || recorded.iter().any(|(_, units)| units > 0);

@@ -33,7 +33,7 @@ impl Skip {
             Self::NoCall => ("no_call", "no usage was recorded, so the amount can only be refunded"),
             Self::NoPrice => (
                 "no_price",
-                "no price or exchange rate is valid at the time of the call; set one with an earlier start",
+                "no price or exchange rate covers the time of the call; set one, or give it an earlier start",
             ),
             Self::PriceOverwritten => (
                 "price_overwritten",
@@ -88,6 +88,10 @@ impl Summary {
 
     pub fn skip(&mut self, reason: Skip, record: CostPosition) {
         self.skipped.entry(reason).or_insert((0, record)).0 += 1;
+    }
+
+    pub fn has_skipped(&self, reason: Skip) -> bool {
+        self.skipped.contains_key(&reason)
     }
 
     pub fn to_wire(&self) -> pb::CostRepairSummary {

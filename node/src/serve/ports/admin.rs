@@ -107,6 +107,10 @@ impl ClusterPort for AdminCluster {
         self.handle.node()
     }
 
+    fn leader(&self) -> Option<NodeId> {
+        self.handle.leader()
+    }
+
     fn view(&self) -> View {
         admin_view(&self.enforcer.view())
     }

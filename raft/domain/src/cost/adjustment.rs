@@ -16,6 +16,8 @@ pub enum AdjustmentKind {
     OpeningBalance,
     /// Moves a call to another cost center or team.
     Reassign,
+    /// Charges usage that had no price at its call. Nodes post it by themselves. Feature level 37.
+    FirstPrice,
 }
 
 impl AdjustmentKind {
@@ -26,6 +28,7 @@ impl AdjustmentKind {
             Self::Restore => "restore",
             Self::OpeningBalance => "opening_balance",
             Self::Reassign => "reassign",
+            Self::FirstPrice => "first_price",
         }
     }
 }
@@ -96,6 +99,14 @@ pub struct CorrectCosts {
     pub if_revision: u64,
     pub corrections: Vec<Correction>,
     pub reason: String,
+}
+
+impl CorrectCosts {
+    /// Whether it has only first prices, which a node may post.
+    pub fn has_only_first_prices(&self) -> bool {
+        !self.corrections.is_empty()
+            && self.corrections.iter().all(|one| one.adjustment.action == AdjustmentKind::FirstPrice)
+    }
 }
 
 impl CostRecord {

@@ -49,7 +49,21 @@ impl State {
             .map_or(self.retention.costs_expired_before, |own| own.costs_expired_before)
     }
 
-    /// Returns the tenants whose cost records a legal hold keeps, each with its watermark.
+    /// Returns the end of the last month that the tenant has closed, or is closing.
+    pub fn months_closed_until(&self, tenant: &TenantId) -> Option<TimestampMs> {
+        self.closed_months(tenant).last().map(|month| TimestampMs(month.ends_at_ms))
+    }
+
+    /// Whether the tenant closes months, and has records from before `time` that still belong on a statement.
+    pub fn has_unbilled_before(&self, tenant: &TenantId, time: TimestampMs) -> bool {
+        let last = self.closed_months(tenant).last().filter(|_| self.purge_of(tenant).is_none());
+        self.feature_level() >= limits::FEATURE_LEVEL_DEFAULTS
+            && last.is_some_and(|last| {
+                (if self.is_closing(last) { last.starts_at_ms } else { last.ends_at_ms }) < time.0
+            })
+    }
+
+    /// Returns the tenants whose cost records a legal hold or an unclosed month keeps, each with its watermark.
     pub fn costs_kept_back(&self) -> impl Iterator<Item = (&TenantId, TimestampMs)> {
         let held = self.tenant_retention.iter().filter(|(_, own)| own.purge.is_none());
         held.map(|(tenant, own)| (tenant, own.costs_expired_before))

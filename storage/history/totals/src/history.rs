@@ -1,7 +1,7 @@
 //! The cost records of one tenant as one state sees them, and the source from which they and their totals are read.
 
 use only1mcp_domain::command::Secret32;
-use only1mcp_domain::cost::{CostPosition, CostRecord};
+use only1mcp_domain::cost::{AdjustmentKind, CostPosition, CostRecord};
 use only1mcp_domain::ids::{AuditIndex, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::state::State;
@@ -87,6 +87,11 @@ pub struct CostHistory<'a, S> {
     pub(crate) cache: Option<&'a ReportCache>,
     /// Set if corrections count at the time of their calls: the UTC days on which later ones were posted.
     pub(crate) correction_days: Option<Vec<TimestampMs>>,
+    /// The only kind of correction that does, unless all do.
+    pub(crate) only_by_call: Option<AdjustmentKind>,
+    /// The kinds of corrections that reports leave out.
+    pub(crate) left_out: &'static [AdjustmentKind],
+    may_have_corrections: bool,
     newest: AuditIndex,
 }
 
@@ -107,6 +112,11 @@ impl<'a, S: Source> CostHistory<'a, S> {
             bounds: Bounds::default(),
             cache: None,
             correction_days: None,
+            only_by_call: None,
+            left_out: &[],
+            // The revision forgets the corrections of expired records.
+            may_have_corrections: state.corrections_revision(tenant) != 0
+                || state.costs_expired_before(tenant).0 > 0,
             newest: state.chain.index,
         }
     }
@@ -129,6 +139,20 @@ impl<'a, S: Source> CostHistory<'a, S> {
     /// [days of the corrections](Self::correction_days) that follow the period of a report.
     pub fn by_call_date(&self, days: Vec<TimestampMs>) -> Self {
         Self { correction_days: Some(days), secret: self.secret.clone(), ..*self }
+    }
+
+    /// Like [`Self::by_call_date`], but only for first prices. They complete a call's cost and correct no mistake.
+    pub fn first_prices_by_call_date(&self, days: Vec<TimestampMs>) -> Self {
+        Self { only_by_call: Some(AdjustmentKind::FirstPrice), ..self.by_call_date(days) }
+    }
+
+    /// Returns a history whose reports leave out these kinds of corrections.
+    pub fn without(&self, left_out: &'static [AdjustmentKind]) -> Self {
+        Self { left_out, correction_days: self.correction_days.clone(), secret: self.secret.clone(), ..*self }
+    }
+
+    pub fn may_have_corrections(&self) -> bool {
+        self.may_have_corrections
     }
 
     pub fn source(&self) -> &S {

@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use only1mcp_domain::command::Command;
+use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::cost::{CorrectCosts, CostPosition};
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::outcome::Rejection;
+use only1mcp_domain::time::TimestampMs;
 use only1mcp_domain::{State, limits};
 use only1mcp_repair::{Pace, Planned, RecordKey, Repair, Skip, Summary, key_of};
 use only1mcp_totals::CostHistory;
@@ -14,9 +15,9 @@ use only1mcp_totals::CostHistory;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::costs::source::PortSource;
-use crate::error::AdminError;
+use crate::error::{self, AdminError};
 use crate::ports::View;
-use crate::statements::newest;
+use crate::statements::{newest, step_deadline};
 use crate::steps::repeating;
 
 const BATCH_BYTES_MAX: usize = limits::ENTRY_BYTES_MAX / 4;
@@ -24,7 +25,8 @@ const BATCH_BYTES_MAX: usize = limits::ENTRY_BYTES_MAX / 4;
 pub(super) struct Poster<'a> {
     core: &'a Core,
     repair: &'a Repair<'a, PortSource<'a>>,
-    call: &'a AdminCall,
+    /// Without one, the node acts for itself.
+    call: Option<&'a AdminCall>,
     reason: &'a str,
     /// The state up to which `corrected` is complete.
     seen: Arc<State>,
@@ -40,7 +42,7 @@ impl<'a> Poster<'a> {
     pub(super) fn new(
         core: &'a Core,
         repair: &'a Repair<'a, PortSource<'a>>,
-        call: &'a AdminCall,
+        call: Option<&'a AdminCall>,
         reason: &'a str,
         seen: Arc<State>,
     ) -> Self {
@@ -121,7 +123,16 @@ impl<'a> Poster<'a> {
             corrections: batch.iter().flat_map(|planned| planned.corrections.clone()).collect(),
             reason: self.reason.to_owned(),
         }));
-        match core.propose_step(self.call, view, command).await? {
+        let outcome = match self.call {
+            Some(call) => core.propose_step(call, view, command).await?,
+            None => {
+                let cluster = &core.ports.cluster;
+                let entry = Entry::of_node(cluster.node(), TimestampMs(core.ports.host.now_ms()), command);
+                let committed = cluster.propose(entry, step_deadline()).await;
+                committed.map_err(|failure| error::proposal(failure, core.random_id()))?.outcome
+            }
+        };
+        match outcome {
             Ok(_) => Ok(true),
             Err(Rejection::RevisionMismatch { .. }) => Ok(false),
             Err(rejection) => Err(AdminError::refused(rejection, tenant)),

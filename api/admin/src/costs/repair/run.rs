@@ -142,7 +142,7 @@ async fn post(
     outlet: &Outlet,
 ) -> Result<pb::CostRepairSummary, AdminError> {
     let (mut planner, mut posted) = (Planner::new(repair)?, Summary::default());
-    let mut poster = Poster::new(core, repair, call, reason, view.state.clone());
+    let mut poster = Poster::new(core, repair, Some(call), reason, view.state.clone());
     while let Some(page) = planner.next(&mut posted).await? {
         for planned in page {
             poster.push(planned, &mut posted).await?;

@@ -41,6 +41,7 @@ impl World {
             created_at: at(0, 0),
             created_by: String::new(),
             earlier: None,
+            is_tier: false,
         };
         &mut self.state.budgets.entry(key).or_insert(Versioned { revision: 1, value }).value
     }

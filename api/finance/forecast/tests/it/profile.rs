@@ -1,6 +1,8 @@
 //! The arithmetic of profiles, and how well they predict a month.
 
 use futures_util::FutureExt as _;
+use only1mcp_domain::cost::AdjustmentKind::{Refund, Restore};
+use only1mcp_domain::cost::{Adjustment, CostBasis, CostKind, CostPosition};
 use only1mcp_domain::ledger::Period;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::{DAY_MS, HOUR_MS};
@@ -96,6 +98,31 @@ fn simulated_months_end_within_the_range_and_nearer_than_a_straight_line() {
         line_error / MONTHS
     );
     assert!(inside >= MONTHS * 9 / 10 && error < line_error, "{inside}, {error}, {line_error}");
+}
+
+#[test]
+fn refund_for_last_month_and_its_undoing_leave_the_forecast() {
+    let mut world = World::new(at(33, 12));
+    let calls: Vec<_> = (20..33).map(|day| CostPosition::of(world.spend(day, "a/ann", "tool", 10))).collect();
+    world.state.corrected.insert((world.tenant.clone(), calls[0].index, 0), at(33, 9));
+    let forecast = |world: &World| {
+        let month = Period { start: at(31, 0), end: at(61, 0) };
+        let forecast =
+            forecast_costs(&world.costs(), &[], month, at(33, 12)).now_or_never().unwrap().unwrap();
+        (forecast.spent, forecast.projection.unwrap().1.expected)
+    };
+    let expected = (PicoUsd(20 * USD), PicoUsd(295 * USD));
+    assert_eq!(forecast(&world), expected);
+    for (action, usd) in [(Refund, -10), (Restore, 10)] {
+        for call in &calls[..11] {
+            let record = world.spend(33, "a/ann", "tool", 0);
+            let adjustment =
+                Adjustment { amount: PicoUsd(usd * USD), ..Adjustment::new(action, CostBasis::Reported) };
+            (record.kind, record.cost) = (CostKind::Correction, None);
+            (record.corrects, record.adjustment) = (Some(*call), Some(Box::new(adjustment)));
+        }
+        assert_eq!(forecast(&world), expected, "{action:?}");
+    }
 }
 
 proptest! {
