@@ -1,4 +1,4 @@
-//! Cost centers and teams on a real node: from SCIM and `ctl` to reports, exports and a person's own costs.
+//! Cost centers, teams and groups on a real node: from SCIM and `ctl` to reports, exports and a person's own costs.
 
 use hyper::Method;
 use serde_json::{Value, json};
@@ -91,4 +91,40 @@ async fn extended_costs_stay_with_the_team_that_made_the_call() {
     assert!(refused.contains("NO_PERMISSION") && refused.contains("--mine"), "{refused}");
     let forecast = cluster.try_ctl(1, &ann, &["cost", "forecast", "--mine"]).await.unwrap();
     assert_eq!((&forecast["method"], &forecast["forecast_usd"]), (&json!("none"), &Value::Null));
+    costs_stay_with_groups(&cluster).await;
+}
+
+/// The developer has spent 1 USD in no group, and spends one each in payroll, in payroll and sales, and in sales.
+async fn costs_stay_with_groups(cluster: &Cluster) {
+    for change in [
+        "create payroll --no-provider --add-member developer",
+        "create sales --no-provider --add-member developer",
+        "update payroll --remove-member developer --rename Wages",
+    ] {
+        ctl(cluster, &format!("group {change} --wait")).await;
+        call(cluster, &cluster.key("developer")).await;
+    }
+    let report =
+        async || ctl(cluster, "cost report --by group --period 1d --where principal=developer").await;
+    eventually("all calls have cost records", async || report().await["total"]["records"] == 4).await;
+    let of_payroll = ctl(cluster, "cost report --period 1d --where group=Wages").await;
+    assert_eq!(groups(&of_payroll), ["developer 2"]);
+    let table = cluster.ctl_text("cost report --by group --period 1d --tenant acme").await;
+    assert!(table.contains("payroll (Wages)"), "{table}");
+
+    let shared = ctl(cluster, "cost export --period 1d --where group=payroll --where group=sales").await;
+    assert_eq!(shared["groups"], json!(["payroll", "sales"]));
+    ctl(cluster, &format!("cost correct {} --refund 0.25 --reason outage", shared["id"].as_str().unwrap()))
+        .await;
+    ctl(cluster, "group delete sales --wait").await;
+    let report = report().await;
+    assert_eq!(groups(&report), ["payroll 1.75", "sales 1.75", " 1"]);
+    assert_eq!(report["total"]["cost_usd"], "3.75");
+    let query = "SELECT g, sum(total_cost) = 1.75 AS agrees FROM cost_records, jsonb_array_elements_text(groups) g \
+                 WHERE user_id = 'developer' GROUP BY 1 ORDER BY 1";
+    let rows = cluster.ctl(1, &["sql", query, "--tenant", "acme"]).await;
+    assert_eq!(rows, json!([{"g": "payroll", "agrees": true}, {"g": "sales", "agrees": true}]));
+    let preview = ctl(cluster, "statement preview this-month").await;
+    let payroll = json!({"id": "payroll", "name": "Wages", "cost_usd": "1.75"});
+    assert_eq!(preview["statements"][1]["groups"][0], payroll, "{preview}");
 }

@@ -68,3 +68,16 @@ fn assert_call_is_stored(file: &str, runs: Vec<ApiKeyId>) {
     let stored = golden(file, &encode_records(&records));
     assert_eq!(decode_records(&stored).unwrap(), records);
 }
+
+#[test]
+fn groups_of_a_call_keep_their_bytes_and_none_differs_from_unrecorded() {
+    let mut g = Gen::full();
+    let owner = Some(CostOwner { groups: "payroll #1f".parse().ok(), ..CostOwner::default() }.into());
+    let cost = Some(Box::new(Cost { groups: "".parse().ok(), ..g.cost() }));
+    let records = [
+        Record::Admission(Box::new(Admission { owner, ..g.admission() })),
+        Record::Completion(Completion { cost, ..g.completion() }),
+    ];
+    let stored = golden("record.groups.v1.hex", &encode_records(&records));
+    assert_eq!(decode_records(&stored).unwrap(), records);
+}

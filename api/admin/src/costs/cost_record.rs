@@ -1,6 +1,7 @@
 //! Converts a cost record to its API message.
 
 use only1mcp_domain::cost::{CostBasis, CostCharge, CostKind};
+use only1mcp_domain::groups::{CallGroups, GroupResolver};
 use only1mcp_domain::model::Measure;
 use only1mcp_domain::money::{Overflow, PicoUsd};
 use only1mcp_domain::price::CostClass;
@@ -15,22 +16,28 @@ use crate::error::AdminError;
 /// Converts a record that counts with `amount`, and adds the record that it corrects.
 pub(crate) fn with_corrected(
     core: &Core,
+    groups: &GroupResolver,
     posting: Posting<'_>,
     amount: PicoUsd,
 ) -> Result<pb::CostRecord, AdminError> {
-    let mut message = to_wire(core, posting, amount).map_err(|_| TOO_LARGE)?;
+    let mut message = to_wire(core, groups, posting, amount).map_err(|_| TOO_LARGE)?;
     posting.basis().code().clone_into(&mut message.basis);
     if let Some(original) = posting.original {
         let corrected = original
             .amount()
-            .and_then(|cost| to_wire(core, Posting { record: original, original: None }, cost));
+            .and_then(|cost| to_wire(core, groups, Posting { record: original, original: None }, cost));
         message.corrected = Some(Box::new(corrected.map_err(|_| TOO_LARGE)?));
     }
     Ok(message)
 }
 
 /// `amount` is the record's cost, see `CostRecord::amount`.
-fn to_wire(core: &Core, posting: Posting<'_>, amount: PicoUsd) -> Result<pb::CostRecord, Overflow> {
+fn to_wire(
+    core: &Core,
+    groups: &GroupResolver,
+    posting: Posting<'_>,
+    amount: PicoUsd,
+) -> Result<pb::CostRecord, Overflow> {
     let record = posting.record;
     let part = |class| posting.part(|meter| meter.class() == class).map(|part| part.to_string());
     let mut message = pb::CostRecord {
@@ -60,6 +67,7 @@ fn to_wire(core: &Core, posting: Posting<'_>, amount: PicoUsd) -> Result<pb::Cos
     message.project = cost.project.as_ref().map(ToString::to_string).unwrap_or_default();
     message.cost_center.clone_from(&cost.cost_center);
     message.team.clone_from(&cost.team);
+    message.groups.extend(groups.ids(CallGroups::text(cost.groups.as_ref())).into_iter().map(str::to_owned));
     message.agent = cost.agent.as_ref().map(ToString::to_string).unwrap_or_default();
     message.agent_session = session_key(&record.tenant, cost);
     session::reveal(core, &record.tenant, &mut message.agent_session);

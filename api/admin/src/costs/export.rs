@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use only1mcp_domain::activity::AuditReadKind;
+use only1mcp_domain::groups::GroupResolver;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
@@ -68,7 +69,7 @@ async fn send(
     outlet.send(part(Part::Header(header))).await?;
     let billing_account = view.state.tenants.get(tenant).map_or("", |one| &one.value.billing_account.id);
     let start = from.max(scope.since(call, view));
-    let mut scan = history.scan(start, to);
+    let (mut scan, groups) = (history.scan(start, to), GroupResolver::new(&view.state, tenant));
     let (mut records, mut sum, mut shares) = (0, PicoUsd::ZERO, BasisSums::default());
     while let Some(page) = scan.page().await? {
         // The export stops when the caller loses permission to view costs.
@@ -83,7 +84,7 @@ async fn send(
             let original = history.original(record).await?;
             let posting = Posting { record, original: original.as_ref() };
             shares.add(&BasisSums::of(posting, cost, start)).map_err(|_| TOO_LARGE)?;
-            let message = cost_record::with_corrected(core, posting, cost)?;
+            let message = cost_record::with_corrected(core, &groups, posting, cost)?;
             let message = pb::CostRecord { billing_account: billing_account.to_owned(), ..message };
             outlet.send(part(Part::Record(message))).await?;
         }

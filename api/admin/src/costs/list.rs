@@ -1,6 +1,7 @@
 //! Lists the cost records behind a report. Records never change, so the page token needs only the next one's position.
 
 use only1mcp_domain::activity::AuditReadKind;
+use only1mcp_domain::groups::GroupResolver;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use only1mcp_tables::costs::ColumnLocator;
@@ -44,11 +45,13 @@ pub(crate) async fn list(
     scope.authorize(core, call, &core.ports.cluster.view())?;
     let text = format!("from_ms={} to_ms={} page_size={size}{}", from.at.0, to.0, scope.text());
     record_cost_read(core, call, AuditReadKind::CostExport, &scope.tenant, text, page.records.len() as u64)?;
+    let groups = GroupResolver::new(&view.state, &scope.tenant);
     let mut records = Vec::with_capacity(page.records.len());
     for (record, amount) in &page.records {
         let original = history.original(record).await?;
         records.push(cost_record::with_corrected(
             core,
+            &groups,
             Posting { record, original: original.as_ref() },
             *amount,
         )?);

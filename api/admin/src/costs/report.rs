@@ -1,11 +1,13 @@
 //! Reports the costs of a period by one or more dimensions, and compares them with another period.
 
 use std::collections::BTreeSet;
+use std::sync::OnceLock;
 
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::cost::CostBasis;
+use only1mcp_domain::groups::{CallGroups, GroupResolver};
 use only1mcp_domain::limits::{REPORT_DIMENSIONS_MAX, REPORT_GROUPS_DEFAULT, REPORT_GROUPS_MAX};
-use only1mcp_domain::model::{PeriodKind, Permission};
+use only1mcp_domain::model::PeriodKind;
 use only1mcp_domain::time::{TimestampMs, Zones};
 use only1mcp_proto::admin as pb;
 use only1mcp_totals::{
@@ -16,19 +18,21 @@ use super::scope::{self, Scope};
 use super::source::PortSource;
 use super::{period, session};
 use crate::audit::read_record::record_cost_read;
-use crate::authority::RequiredAuthority::InTenant;
 use crate::budgets::accounts::optional_limit;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::principals::groups::members;
 use crate::progress::Progress;
 
 pub(crate) async fn report(
     core: &Core,
     call: &AdminCall,
-    message: pb::ReportCostsRequest,
+    mut message: pb::ReportCostsRequest,
 ) -> Result<pb::ReportCostsResponse, AdminError> {
+    if !message.group_name.is_empty() {
+        let dimension = Some(pb::CostGrouping { by: pb::CostDimension::Group.into(), tag: String::new() });
+        message.filter.push(pb::CostCondition { dimension, value: message.group_name.clone() });
+    }
     let scope = Scope::new(core, call, &message.tenant, message.own, &message.filter)?;
     let view = core.view(call, message.consistency).await?;
     scope.authorize(core, call, &view)?;
@@ -36,31 +40,20 @@ pub(crate) async fn report(
     let [first_day, last_day] = period::days(&message).unwrap_or_default();
     let (from, to) = (TimestampMs(message.from_ms), TimestampMs(message.to_ms));
     period::check(from, to)?;
-    let (by, filter) = (dimensions(&message, &*core.ports.zones, view.now)?, scope.conditions()?);
+    let resolver = OnceLock::new();
+    let groups = || resolver.get_or_init(|| GroupResolver::new(&view.state, &scope.tenant));
+    let (by, filter) = (dimensions(&message, &*core.ports.zones, view.now, groups)?, scope.conditions()?);
     let limit = optional_limit("limit", &message.limit)?;
     let query = Breakdown { from, to, by: &by, filter: &filter, limit };
     let compared = message.compare_with.map(|period| comparison(&query, period)).transpose()?;
     let groups_max = rows_max("groups_max", message.groups_max)?;
-    let is_of_group = !message.group_name.is_empty();
-    if is_of_group {
-        core.authorize_need(call, &view, &scope.tenant, &InTenant(Permission::GlobalRead))?;
-        if message.by() != pb::CostDimension::Principal || by.len() > 1 || compared.is_some() {
-            return Err(AdminError::invalid(
-                "group_name",
-                "needs a report by principal alone, without a comparison",
-            ));
-        }
-    }
     let _walk = if call.is_public { &core.own_exports } else { &core.long_reads }.begin()?;
     let source = PortSource { ports: &core.ports, deadline: Some(call.deadline) };
     let history = CostHistory::new(&source, &view.state, &scope.tenant).with_cache(&core.cost_reports);
     let history = history.since(scope.since(call, &view));
     Progress::current().expect_until(to.min(history.now()).0);
     let mut report = add_up(&history, &query, message.by_call_date).await?;
-    if is_of_group {
-        let members = members(&view.state, &scope.tenant, &message.group_name);
-        report.groups.retain(|key| members.binary_search_by(|id| id.as_str().cmp(key)).is_ok());
-    }
+    let unrecorded = Box::pin(groups_unrecorded(&history, &query, message.by_call_date)).await?;
     let mut previous = None;
     if let Some(compared) = &compared {
         Progress::current().expect_until(compared.to.min(history.now()).0);
@@ -76,8 +69,14 @@ pub(crate) async fn report(
     let listing = report.groups.list(groups_max, by.first().is_some_and(is_calendar))?;
     let mut response = to_wire(&listing, by.len(), previous.as_ref())?;
     for pb::CostGroup { key, then_keys, .. } in &mut response.groups {
-        for (key, _) in [key].into_iter().chain(then_keys).zip(&by).filter(|(_, by)| by.is_session()) {
-            session::reveal(core, &scope.tenant, key);
+        for (key, by) in [key].into_iter().chain(then_keys).zip(&by) {
+            if by.is_session() {
+                session::reveal(core, &scope.tenant, key);
+            } else if by.is_caller_group()
+                && let Some(name) = view.state.group_label(&scope.tenant, key)
+            {
+                response.group_names.insert(key.clone(), name.to_owned());
+            }
         }
     }
     let earliest = compared.map_or(from, |compared| compared.from.min(from));
@@ -90,6 +89,7 @@ pub(crate) async fn report(
         zone: period::zone_or_utc(&message.zone).to_owned(),
         provisional: period::is_provisional(&view, to),
         expired_before_ms: history.expired_since(earliest).unwrap_or_default().0,
+        groups_unrecorded: unrecorded,
         ..response
     })
 }
@@ -99,11 +99,32 @@ async fn add_up(
     query: &Breakdown<'_>,
     by_call_date: bool,
 ) -> Result<Report, AdminError> {
-    if !by_call_date {
+    if !history.may_have_corrections() {
         return history.breakdown(query).await;
     }
     let days = Box::pin(history.correction_days(query.from..query.to, query.to)).await?;
-    Box::pin(history.by_call_date(days).breakdown(query)).await
+    let history =
+        if by_call_date { history.by_call_date(days) } else { history.first_prices_by_call_date(days) };
+    Box::pin(history.breakdown(query)).await
+}
+
+/// Returns the costs that a condition on groups can neither select nor rule out, if there are any.
+async fn groups_unrecorded(
+    history: &CostHistory<'_, PortSource<'_>>,
+    query: &Breakdown<'_>,
+    by_call_date: bool,
+) -> Result<Option<pb::CostGroup>, AdminError> {
+    let (mut filter, mut is_by_group) = (query.filter.to_vec(), false);
+    for condition in filter.iter_mut().filter(|one| one.dimension.is_caller_group()) {
+        is_by_group |= !condition.value.ends_with(CallGroups::UNRECORDED);
+        condition.value = CallGroups::UNRECORDED;
+    }
+    if !is_by_group {
+        return Ok(None);
+    }
+    let query = Breakdown { by: &[], filter: &filter, ..query.clone() };
+    let total = add_up(history, &query, by_call_date).await?.groups.total()?;
+    Ok((total.records > 0).then(|| group(&total, None)))
 }
 
 /// Parses the number of rows that a request asks for.
@@ -123,13 +144,14 @@ fn dimensions<'a>(
     message: &'a pb::ReportCostsRequest,
     zones: &'a dyn Zones,
     now: TimestampMs,
+    groups: impl Fn() -> &'a GroupResolver,
 ) -> Result<Vec<Dimension<'a>>, AdminError> {
     if message.then_by.len() >= REPORT_DIMENSIONS_MAX {
         return Err(AdminError::invalid("by", format!("has more than {REPORT_DIMENSIONS_MAX} dimensions")));
     }
     let zone = period::zone_or_utc(&message.zone);
     let parse = |(by, tag): (i32, &'a String)| {
-        if let Some(dimension) = scope::dimension(by, tag)? {
+        if let Some(dimension) = scope::dimension(by, tag, &groups)? {
             return Ok(dimension);
         }
         let kind = if by == i32::from(pb::CostDimension::Day) { PeriodKind::Day } else { PeriodKind::Month };

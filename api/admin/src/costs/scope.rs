@@ -1,6 +1,10 @@
 //! The cost records that a request selects, and the authority that it needs for them.
 
+use std::sync::{Arc, OnceLock};
+
+use only1mcp_domain::State;
 use only1mcp_domain::cost::CostBasis;
+use only1mcp_domain::groups::GroupResolver;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits::{REPORT_DIMENSIONS_MAX, RESOURCE_URI_BYTES_MAX};
 use only1mcp_domain::model::{Permission, is_tag_key};
@@ -20,10 +24,13 @@ pub(super) struct Scope {
     pub(super) tenant: TenantId,
     /// The caller's key in reports by principal, if only the caller's own calls are selected.
     own: Option<String>,
-    /// With sessions in their stored form.
+    /// With sessions and groups in their stored form.
     filter: Vec<pb::CostCondition>,
     /// Why a session has none. Only an authorized caller learns it.
     session_error: Option<&'static str>,
+    state: Arc<State>,
+    /// Built only for a condition on groups.
+    groups: OnceLock<GroupResolver>,
 }
 
 impl Scope {
@@ -37,7 +44,11 @@ impl Scope {
         let (tenant, caller) = (call.tenant(tenant)?, &call.identity);
         let own = own.then(|| principal_key(&tenant, &caller.tenant, &caller.principal).into_owned());
         let (mut filter, mut session_error) = (filter.to_vec(), None);
+        let state = core.ports.cluster.view().state;
         for pb::CostCondition { dimension, value } in filter.iter_mut().take(REPORT_DIMENSIONS_MAX) {
+            if dimension.as_ref().is_some_and(|of| of.by() == By::Group) && !value.is_empty() {
+                *value = state.words_for_group(&tenant, value);
+            }
             if dimension.as_ref().is_some_and(|of| of.by() == By::Session) && !value.is_empty() {
                 // Among one's own calls, the id is enough.
                 let owner = own.as_ref().filter(|_| !value.contains('/'));
@@ -48,7 +59,7 @@ impl Scope {
                 }
             }
         }
-        Ok(Self { tenant, own, filter, session_error })
+        Ok(Self { tenant, own, filter, session_error, state, groups: OnceLock::new() })
     }
 
     /// Authorizes the call. `CostViewOwn` counts only if the scope is the caller's own calls.
@@ -82,7 +93,8 @@ impl Scope {
         }
         let own = self.own.as_deref();
         let own = own.map(|value| Condition { dimension: Dimension::Attribute(Attribute::Principal), value });
-        own.into_iter().map(Ok).chain(self.filter.iter().map(condition)).collect()
+        let groups = || self.groups.get_or_init(|| GroupResolver::new(&self.state, &self.tenant));
+        own.into_iter().map(Ok).chain(self.filter.iter().map(|one| condition(one, groups))).collect()
     }
 
     /// Describes the scope for the audit event that records the reading. Values are left out: they may be personal data,
@@ -96,8 +108,11 @@ impl Scope {
     }
 }
 
-fn condition(message: &pb::CostCondition) -> Result<Condition<'_>, AdminError> {
-    let named = message.dimension.as_ref().map(|of| dimension(of.by, &of.tag)).transpose()?;
+fn condition<'a>(
+    message: &'a pb::CostCondition,
+    groups: impl FnOnce() -> &'a GroupResolver,
+) -> Result<Condition<'a>, AdminError> {
+    let named = message.dimension.as_ref().map(|of| dimension(of.by, &of.tag, groups)).transpose()?;
     let Some(dimension) = named.flatten().filter(|dimension| !matches!(dimension, Dimension::None)) else {
         return Err(AdminError::invalid("filter", "needs a dimension other than day and month"));
     };
@@ -112,7 +127,11 @@ fn condition(message: &pb::CostCondition) -> Result<Condition<'_>, AdminError> {
 }
 
 /// Parses a dimension. Returns `None` for days and months, which need a zone.
-pub(super) fn dimension(by: i32, tag: &str) -> Result<Option<Dimension<'_>>, AdminError> {
+pub(super) fn dimension<'a>(
+    by: i32,
+    tag: &'a str,
+    groups: impl FnOnce() -> &'a GroupResolver,
+) -> Result<Option<Dimension<'a>>, AdminError> {
     let by = By::try_from(by).map_err(|_| AdminError::invalid("by", "is not one of the dimensions"))?;
     if (by == By::Tag) != is_tag_key(tag) || (by != By::Tag && !tag.is_empty()) {
         return Err(AdminError::invalid("tag", "names no tag, or the report is by something else"));
@@ -123,6 +142,7 @@ pub(super) fn dimension(by: i32, tag: &str) -> Result<Option<Dimension<'_>>, Adm
         By::Kind => Dimension::Kind,
         By::Basis => Dimension::Basis,
         By::Tag => Dimension::Tag(tag),
+        By::Group => Dimension::CallerGroup(groups()),
         By::Principal => Dimension::Attribute(Attribute::Principal),
         By::Project => Dimension::Attribute(Attribute::Project),
         By::Tool => Dimension::Attribute(Attribute::Tool),

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use only1mcp_cluster::Opened;
 use only1mcp_domain::State;
 use only1mcp_domain::audit::{AuditEvent, ChainedEvent};
+use only1mcp_domain::groups::GroupResolver;
 use only1mcp_domain::model::{Confidential, Permission, SlotPart};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_index::{Probe, Selector, Span};
@@ -231,6 +232,7 @@ impl Export {
             value: self.person.id.as_str(),
         }];
         let mut scan = history.scan_located(self.since(), ColumnLocator::new(&filter));
+        let groups = GroupResolver::new(&self.view.state, &self.person.tenant);
         let mut list = out.writer.begin(&sections::COSTS);
         while let Some(page) = scan.page().await? {
             self.authorized_view()?;
@@ -240,6 +242,7 @@ impl Export {
                     let posting = Posting { record, original: original.as_ref() };
                     let message = cost_record::with_corrected(
                         &self.core,
+                        &groups,
                         posting,
                         record.amount().map_err(|_| TOO_LARGE)?,
                     )?;

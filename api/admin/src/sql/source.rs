@@ -4,10 +4,11 @@ use std::ops::Bound;
 
 use imbl::OrdMap;
 use only1mcp_domain::erasable;
+use only1mcp_domain::groups::GroupResolver;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::Principal;
 use only1mcp_domain::state::Versioned;
-use only1mcp_tables::costs::CostScan;
+use only1mcp_tables::costs::{CostScan, resolve_groups};
 use only1mcp_tables::protocol::Scan;
 use only1mcp_tables::{Batch, BatchBuilder, Malformed, Row, Table};
 use only1mcp_totals::CostHistory;
@@ -42,6 +43,8 @@ pub(super) struct TableScan {
     positions: Vec<usize>,
     source: Source,
     reveals_sessions: bool,
+    /// Set if the scan reads the column `groups`.
+    groups: Option<GroupResolver>,
 }
 
 enum Source {
@@ -91,7 +94,10 @@ impl TableScan {
         access.record_scan(core, table)?;
         Progress::current().expect_until(scan.to_ms.min(view.now.0));
         let positions = scan.columns.iter().filter_map(|column| table.position(column)).collect();
-        Ok(Self { table, columns: scan.columns, positions, source, reveals_sessions: true })
+        let has_groups =
+            matches!(source, Source::Costs(_)) && scan.columns.iter().any(|name| name == "groups");
+        let groups = has_groups.then(|| GroupResolver::new(&view.state, &access.tenant));
+        Ok(Self { table, columns: scan.columns, positions, source, reveals_sessions: true, groups })
     }
 
     /// For copies that an erasure cannot reach.
@@ -121,16 +127,19 @@ impl TableScan {
             match core.ports.sql_slots.read(step).await {
                 Ok(Some(batch)) if batch.rows == 0 => {}
                 Ok(batch) => {
-                    return batch.map(|batch| self.reveal_sessions(core, &access.tenant, batch)).transpose();
+                    return batch.map(|batch| self.resolve_texts(core, &access.tenant, batch)).transpose();
                 }
                 Err(error) => wait.after(&*core.ports.cluster, error).await?,
             }
         }
     }
 
-    /// Session ids are decrypted last, so that no stored part holds them.
-    fn reveal_sessions(&self, core: &Core, tenant: &TenantId, mut batch: Batch) -> Result<Batch, AdminError> {
+    /// Session ids are decrypted last, so that no stored part holds them. Groups depend on the state too.
+    fn resolve_texts(&self, core: &Core, tenant: &TenantId, mut batch: Batch) -> Result<Batch, AdminError> {
         for (column, vector) in self.columns.iter().zip(&mut batch.vectors) {
+            if let Some(resolver) = self.groups.as_ref().filter(|_| column == "groups") {
+                vector.replace_texts(|stored| Some(resolve_groups(stored, resolver)))?;
+            }
             if self.reveals_sessions && column == "agent_session" {
                 let newest = core.ports.cluster.view().state;
                 vector.replace_texts(|key| {

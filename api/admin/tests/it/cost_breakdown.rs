@@ -7,7 +7,7 @@ use pb::CostDimension as By;
 use pb::export_costs_response::Part;
 use tonic::{Code, Status};
 
-use crate::costs::{DAY_MS, START, call, report, week, world};
+use crate::costs::{DAY_MS, START, call, costs, report, week, world};
 use crate::records::Nothing;
 use crate::world::World;
 
@@ -209,4 +209,25 @@ async fn forecast_says_what_it_rests_on() {
     let refused = client.forecast_budgets(of_people(REPORT_GROUPS_MAX + 1)).await.unwrap_err();
     assert_eq!(refused.code(), Code::InvalidArgument);
     assert_eq!(client.forecast_budgets(of("none")).await.unwrap_err().code(), Code::NotFound);
+}
+
+#[tokio::test]
+async fn costs_from_before_groups_were_recorded_are_reported_as_such() {
+    let world = world().await;
+    for (index, groups, pico) in [(7, "ml ops", 5), (8, "ml #1f", 3), (9, "#1f", 1)] {
+        let mut record = call(index, 41, "ann", "web__get", pico);
+        record.cost.as_mut().unwrap().groups = groups.parse().ok();
+        world.memory.put_cost(record);
+    }
+    let by_group = report(&world, week(By::Group)).await.unwrap();
+    assert_eq!(costs(&by_group), [("?", 259), ("", 61), ("ml", 8), ("ops", 5)]);
+    assert_eq!(pico(&by_group.total.unwrap().cost), 329);
+    for (group, own, unrecorded) in
+        [("ml", 8, Some(259)), ("m", 0, Some(259)), ("ml ops", 0, Some(259)), ("?", 259, None)]
+    {
+        let request = pb::ReportCostsRequest { filter: only(By::Group, group), ..week(By::Principal) };
+        let report = report(&world, request).await.unwrap();
+        let found = (pico(&report.total.unwrap().cost), report.groups_unrecorded.map(|all| pico(&all.cost)));
+        assert_eq!(found, (own, unrecorded), "{group}");
+    }
 }

@@ -141,6 +141,7 @@ pub fn cost(record: &pb::CostRecord) -> Value {
         "project": record.project,
         "cost_center": record.cost_center,
         "team": record.team,
+        "groups": record.groups,
         "agent": record.agent,
         "agent_session": record.agent_session,
         "run_chain": record.run_chain,

@@ -10,6 +10,7 @@
 mod amounts;
 mod closing;
 mod error;
+mod groups;
 mod month;
 mod previews;
 mod provider;
@@ -21,6 +22,7 @@ mod waiver;
 
 pub use closing::Closing;
 pub use error::ChargebackError;
+pub use groups::StatementGroup;
 pub use month::Month;
 pub use previews::PreviewCache;
 pub use provider::{ModelUsage, usage_by_model};

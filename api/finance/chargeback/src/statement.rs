@@ -10,6 +10,7 @@ use only1mcp_totals::{BasisSums, Share};
 use serde::{Deserialize, Serialize};
 
 use crate::error::ChargebackError;
+use crate::groups::StatementGroup;
 use crate::terms::Terms;
 use crate::usage::Usage;
 
@@ -38,6 +39,9 @@ pub struct Statement {
     /// The parts of `cost_usd`, if the terms show them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub shares: Vec<StatementShare>,
+    /// The costliest first. Empty if no caller was in a group.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub groups: Vec<StatementGroup>,
 }
 
 /// The part of a statement's cost that has one basis.

@@ -14,6 +14,7 @@ use only1mcp_totals::{
 
 use crate::amounts::OwnCurrency;
 use crate::error::ChargebackError;
+use crate::groups::StatementGroup;
 use crate::month::Month;
 use crate::previews::{PreviewCache, PreviewKey};
 use crate::statement::{Item, LineKind};
@@ -46,6 +47,8 @@ pub struct Tally {
     /// The sum of the month's records that are not on its statements.
     pub(crate) waived: PicoUsd,
     pub(crate) items: usize,
+    /// By cost center. See [`Self::add_groups`].
+    pub(crate) groups: BTreeMap<String, Vec<StatementGroup>>,
 }
 
 impl Tally {

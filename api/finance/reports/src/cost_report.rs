@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use jiff::tz::TimeZone;
 use only1mcp_cluster::ReportFile;
 use only1mcp_dashboards::money_text;
+use only1mcp_domain::groups::CallGroups;
 use only1mcp_domain::limits::REPORT_DIMENSIONS_MAX;
 use only1mcp_domain::model::is_tag_key;
 use only1mcp_domain::price::Meter;
@@ -84,16 +85,14 @@ pub struct CostReport<'r> {
 }
 
 impl CostReport<'_> {
-    /// Returns the exact amounts. They add up to the total, which has no row of its own.
+    /// Returns the exact amounts. They add up to the total, which has no row of its own, except in a report by group.
     pub fn file(&self, name: &str) -> ReportFile {
         let meters = Meter::ORIGINAL.map(Meter::code);
         // Later meters come last, and only if one was used, so that existing columns keep their positions.
-        let mut later: Vec<&str> =
-            Meter::ALL.into_iter().filter(|meter| meter.needs_models_level()).map(Meter::code).collect();
-        let mut used = self.response.groups.iter().chain(&self.response.rest).flat_map(|group| &group.units);
-        if !used.any(|units| later.contains(&units.meter.as_str())) {
-            later.clear();
-        }
+        let used = self.response.groups.iter().chain(&self.response.rest).flat_map(|group| &group.units);
+        let count = Meter::count_max(used.filter_map(|units| Meter::parse(&units.meter)));
+        let later: Vec<&str> =
+            Meter::ALL.into_iter().take(count).skip(meters.len()).map(Meter::code).collect();
         let shares = Shares::COLUMNS.map(|(_, cost, calls)| format!("{cost},{calls}")).join(",");
         let shares = later.iter().fold(shares, |cells, meter| format!("{cells},{meter}"));
         let heading = csv_cells(self.by.iter().map(|by| heading(by, "_")).collect());
@@ -150,6 +149,9 @@ impl CostReport<'_> {
         if unlisted > 0 {
             let _ = writeln!(text, "  and {unlisted} more");
         }
+        if self.by.iter().any(|by| by == "group") {
+            text += "\nA call counts for each group that its caller had, and once in the total.\n";
+        }
         if self.response.too_many_groups {
             text += "\nThere are too many groups to rank them all, so one with high costs may be among the others.\n";
         }
@@ -167,6 +169,7 @@ impl CostReport<'_> {
         let format = match by {
             "day" => "%F",
             "month" => "%Y-%m",
+            "group" if key == CallGroups::UNRECORDED => return format!("({})", CallGroups::UNRECORDED_LABEL),
             _ => return key.to_owned(),
         };
         key.parse().ok().and_then(|ms| time::in_zone(ms, self.zone, format)).unwrap_or_else(|| key.to_owned())

@@ -57,6 +57,9 @@ struct Record<'a> {
     call_time: String,
     correction: &'a str,
     run_chain: &'a str,
+    groups: &'a [String],
+    #[serde(skip)]
+    groups_text: String,
 }
 
 #[derive(Serialize)]
@@ -146,6 +149,8 @@ impl<'a> Record<'a> {
             agent: &call.agent,
             agent_session: &call.agent_session,
             run_chain: &call.run_chain,
+            groups: &call.groups,
+            groups_text: call.groups.join(" "),
             service_tier: &call.service_tier,
             speed: &call.speed,
             geography: &call.geography,
@@ -158,7 +163,7 @@ impl<'a> Record<'a> {
     }
 
     /// Returns the name and the value of each CSV column.
-    fn columns(&self) -> [(&'static str, &str); 34] {
+    fn columns(&self) -> [(&'static str, &str); 35] {
         [
             ("id", self.id),
             ("time", &self.time),
@@ -194,6 +199,7 @@ impl<'a> Record<'a> {
             ("call_time", &self.call_time),
             ("correction", self.correction),
             ("run_chain", self.run_chain),
+            ("groups", &self.groups_text),
         ]
     }
 }
@@ -278,6 +284,7 @@ mod tests {
             speed: text("fast"),
             geography: text("us"),
             run_chain: text("r1/r2"),
+            groups: vec![text("ml"), text("ops")],
         }
     }
 
@@ -293,7 +300,7 @@ mod tests {
         write_csv(&mut out, &correction).unwrap();
         let expected = concat!(
             ",correction,,other,ann,apollo,'=1,\"team=a,b\",tool,demo__echo,demo,maker,big,,,,,,-4,no,,,",
-            "'+search,,bot,ann/s1,big-2,flex,fast,us,1970-01-01T00:00:00.000Z,,r1/r2\n",
+            "'+search,,bot,ann/s1,big-2,flex,fast,us,1970-01-01T00:00:00.000Z,,r1/r2,ml ops\n",
         );
         let line = String::from_utf8(out).unwrap();
         assert!(line.ends_with(expected), "{line}");
@@ -316,12 +323,12 @@ mod tests {
             r#""network_usd":"4","cost_usd":"10","held_usd":"11","at_hold":true,"charges":[{"limit":"budget/b","#,
             r#""subject":"s","period_start_ms":5,"measure":"cost","amount":"9"}],"corrects":"1-2","team":"+search","basis":"hold","agent":"bot","#,
             r#""agent_session":"ann/s1","service_tier":"flex","speed":"fast","geography":"us","#,
-            r#""call_time":"1970-01-01T00:00:00.001Z","correction":"","run_chain":"r1/r2"}"#,
+            r#""call_time":"1970-01-01T00:00:00.001Z","correction":"","run_chain":"r1/r2","groups":["ml","ops"]}"#,
             "\nid,time,kind,tenant,caller_tenant,principal,project,cost_center,tags_text,request_type,tool,upstream,",
             "provider,model,units,token_usd,compute_usd,storage_usd,network_usd,cost_usd,at_hold,corrects,call,team,basis,agent,",
-            "agent_session,model_answered,service_tier,speed,geography,call_time,correction,run_chain\n",
+            "agent_session,model_answered,service_tier,speed,geography,call_time,correction,run_chain,groups\n",
             "1798302561964-51,2026-12-26T16:29:21.964Z,call,acme,other,ann,apollo,'=1,\"team=a,b\",tool,demo__echo,",
-            "demo,maker,big,call 2,1,2,3,4,10,yes,1-2,5161,'+search,hold,bot,ann/s1,big-2,flex,fast,us,1970-01-01T00:00:00.001Z,,r1/r2\n",
+            "demo,maker,big,call 2,1,2,3,4,10,yes,1-2,5161,'+search,hold,bot,ann/s1,big-2,flex,fast,us,1970-01-01T00:00:00.001Z,,r1/r2,ml ops\n",
         );
         assert_eq!(String::from_utf8(out).unwrap(), expected);
     }

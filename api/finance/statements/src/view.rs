@@ -1,6 +1,6 @@
 //! A statement in the words and numbers that people read, the same in HTML and PDF.
 
-use only1mcp_chargeback::{Line, LineKind, Month, Statement, StatementShare};
+use only1mcp_chargeback::{Line, LineKind, Month, Statement, StatementGroup, StatementShare};
 use only1mcp_documents::plain;
 use only1mcp_text::grouped;
 use only1mcp_text::time::utc_text;
@@ -191,6 +191,9 @@ fn unpriced_row(line: &Line) -> Row {
             "cache_read" => "cache read token",
             "cache_write" => "cache write token",
             "cache_write_1h" => "one-hour cache write token",
+            "audio_input" | "audio_output" => "audio token",
+            "image_input" | "image_output" => "image token",
+            "container" => "container gigabyte",
             "search" => "search request",
             "output" => "output token",
             "reasoning" => "reasoning token",
@@ -249,6 +252,15 @@ fn remarks(statement: &Statement, audit_index: Option<u64>) -> Vec<String> {
     if !statement.shares.is_empty() {
         let shares: Vec<String> = statement.shares.iter().map(share_text).collect();
         remarks.push(format!("Basis of the cost before markup: {}.", shares.join("; ")));
+    }
+    if !statement.groups.is_empty() {
+        let text = |one: &StatementGroup| format!("{} {} USD", plain(one.label()), grouped(&one.cost_usd));
+        let groups: Vec<String> = statement.groups.iter().map(text).collect();
+        remarks.push(format!(
+            "Costliest groups in this month's calls, before markup: {}. A call counts for each group that its caller had, \
+             and once in the total.",
+            groups.join("; ")
+        ));
     }
     if lines.iter().any(|line| line.usage.unpriced_calls > 0 && !line.usage.is_unpriced()) {
         remarks.push("* Part of this usage had no price. It is listed under unpriced usage.".to_owned());

@@ -2,6 +2,7 @@
 
 use clap::{Args, ValueEnum};
 use jiff::tz::TimeZone;
+use only1mcp_domain::groups::CallGroups;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::time;
 use pb::CostDimension as Wire;
@@ -18,6 +19,7 @@ enum GroupBy {
     Provider,
     CostCenter,
     Team,
+    Group,
     Agent,
     Session,
     Run,
@@ -63,6 +65,7 @@ impl GroupBy {
             Self::Provider => Wire::Provider,
             Self::CostCenter => Wire::CostCenter,
             Self::Team => Wire::Team,
+            Self::Group => Wire::Group,
             Self::Agent => Wire::Agent,
             Self::Session => Wire::Session,
             Self::Run => Wire::Run,
@@ -86,6 +89,7 @@ impl GroupBy {
             Self::Provider => "PROVIDER",
             Self::CostCenter => "COST CENTER",
             Self::Team => "TEAM",
+            Self::Group => "GROUP",
             Self::Agent => "AGENT",
             Self::Session => "SESSION",
             Self::Run => "RUN",
@@ -104,6 +108,9 @@ impl GroupBy {
         let format = match self {
             Self::Day => "%Y-%m-%d",
             Self::Month => "%Y-%m",
+            Self::Group if key == CallGroups::UNRECORDED => {
+                return format!("({})", CallGroups::UNRECORDED_LABEL);
+            }
             _ => return key.to_owned(),
         };
         key.parse().ok().and_then(|ms| time::in_zone(ms, zone, format)).unwrap_or_else(|| key.to_owned())
@@ -113,6 +120,10 @@ impl GroupBy {
 impl Dim {
     pub(super) fn wire(&self) -> pb::CostGrouping {
         pb::CostGrouping { by: self.by.wire().into(), tag: self.tag.clone() }
+    }
+
+    pub(super) fn is_group(&self) -> bool {
+        self.by == GroupBy::Group
     }
 
     pub(super) fn name(&self, key: &str, zone: &TimeZone) -> String {

@@ -26,6 +26,9 @@ pub(crate) const EXAMPLE: &str = "Examples:
     only1mcp ctl cost report --by cost-center --period last-month --zone Europe/Berlin --output csv
   By several dimensions, compared with the previous period:
     only1mcp ctl cost report --by cost-center,team,model --compare
+  By the groups that callers had at the time, and the people behind one group's costs:
+    only1mcp ctl cost report --by group
+    only1mcp ctl cost report --by principal --where group=engineering
   One team's tools, and your own costs:
     only1mcp ctl cost report --by tool --where team=search
     only1mcp ctl cost report --by tool --mine
@@ -46,8 +49,8 @@ posted, when its call ended. A period that is not over, or in which a node may s
 
 #[derive(Args, Debug)]
 pub(crate) struct ReportArgs {
-    /// How to group the costs: by principal, project, tool, upstream, model, provider, cost-center, team, kind, day,
-    /// month, request-type, agent, session, run, run-chain, basis, or tag:KEY. Separate several with commas.
+    /// How to group the costs: by principal, project, tool, upstream, model, provider, cost-center, team, group, kind,
+    /// day, month, request-type, agent, session, run, run-chain, basis, or tag:KEY. Separate several with commas.
     #[arg(long, default_value = "principal", value_name = "DIM", value_parser = dimension, value_delimiter = ',')]
     by: Vec<Dim>,
     #[command(flatten)]
@@ -59,7 +62,7 @@ pub(crate) struct ReportArgs {
     /// Count each correction at the time of its call, and not when it was posted.
     #[arg(long)]
     call_date: bool,
-    /// Only the present members of the group with this name. Needs `--by principal`.
+    /// The same as `--where group=GROUP`: only the calls that people made as its members.
     #[arg(long, value_name = "GROUP")]
     members_of: Option<String>,
     /// The period, such as yesterday, last-month, 2026-11, 2026-Q3, FY2027, last-fiscal-quarter, 2026-04..2027-03 or
@@ -104,14 +107,14 @@ pub(crate) async fn run(session: &Session, args: ReportArgs) -> anyhow::Result<(
     let report = report.map_err(|status| args.scope.explain(status))?;
     warn_of_expired(report.expired_before_ms);
     let compared = compared.map(|pb::CostPeriod { from_ms, to_ms }| TimeRange { from_ms, to_ms });
+    let name = |(by, key): (&Dim, &String)| match report.group_names.get(key) {
+        Some(label) if by.is_group() && session.printer.is_table() => format!("{key} ({label})"),
+        _ => by.name(key, &zone),
+    };
     let mut rows = Vec::new();
     for group in &report.groups {
         let keys = [&group.key].into_iter().chain(&group.then_keys);
-        rows.push(row(
-            &args.by,
-            args.by.iter().zip(keys).map(|(by, key)| by.name(key, &zone)).collect(),
-            group,
-        )?);
+        rows.push(row(&args.by, args.by.iter().zip(keys).map(name).collect(), group)?);
     }
     if let Some(rest) = &report.rest {
         rows.push(row(&args.by, vec![format!("{} others", count(report.rest_groups))], rest)?);
@@ -122,6 +125,15 @@ pub(crate) async fn run(session: &Session, args: ReportArgs) -> anyhow::Result<(
             "warning: the total is incomplete: usage has no price in {} of the calls; see --by tool,model --where basis=unpriced",
             count(total.unpriced_calls)
         );
+    }
+    if let Some(pb::CostGroup { cost, records, .. }) = &report.groups_unrecorded {
+        eprintln!(
+            "warning: the total may be incomplete: groups were not recorded for {cost} USD in {} records; see --where 'group=?'",
+            count(*records)
+        );
+    }
+    if args.by.iter().any(Dim::is_group) && (session.printer.is_table() || session.printer.is_csv()) {
+        eprintln!("note: a call counts for each group that its caller had, and once in the total");
     }
     let total = row(&args.by, vec!["total".to_owned()], total)?;
     if session.printer.is_table() {
@@ -148,6 +160,9 @@ pub(crate) async fn run(session: &Session, args: ReportArgs) -> anyhow::Result<(
         "total": total.fields,
         "log_index": report.read.map(|read| read.log_index),
     });
+    if let Some((record, unrecorded)) = record.as_object_mut().zip(report.groups_unrecorded.as_ref()) {
+        record.insert("groups_unrecorded_usd".to_owned(), json!(unrecorded.cost));
+    }
     if let Some((record, compared)) = record.as_object_mut().zip(compared) {
         record.insert("previous_from".to_owned(), json!(parse::time_text(compared.from_ms)));
         record.insert("previous_to".to_owned(), json!(parse::time_text(compared.to_ms)));
@@ -250,9 +265,14 @@ fn name_columns(by: &[Dim]) -> Vec<(String, String)> {
 async fn table(session: &Session, args: &ReportArgs, rows: Vec<Row>, total: Row) -> anyhow::Result<()> {
     let costs: Vec<PicoUsd> = rows.iter().map(|row| row.cost).collect();
     let previous: Option<Vec<PicoUsd>> = rows.iter().map(|row| row.previous).collect();
-    let previous = previous.zip(total.previous).map(|(all, total)| column(&all, total, args.places));
-    let (texts, previous_texts) = (column(&costs, total.cost, args.places), previous.unwrap_or_default());
-    let shares = shares(&costs);
+    // Rows that overlap do not add up to the total, so each is rounded by itself.
+    let overlaps = args.by.iter().any(Dim::is_group);
+    let rounded =
+        |all: &[PicoUsd], total| if overlaps { Vec::new() } else { column(all, total, args.places) };
+    let previous = previous.zip(total.previous).map(|(all, total)| rounded(&all, total));
+    let (texts, previous_texts) = (rounded(&costs, total.cost), previous.unwrap_or_default());
+    let of_total = |cost: &PicoUsd| shares(&[*cost, total.cost.checked_sub(*cost).ok()?])?.first().copied();
+    let shares = if overlaps { costs.iter().map(of_total).collect() } else { shares(&costs) };
     let is_all_reported = rows.iter().all(|row| Shares(&row.group.shares).is_all_reported());
     let drawn = std::io::stdout().is_terminal();
     let records = rows.into_iter().chain([total]).enumerate().map(|(place, row)| {

@@ -106,6 +106,7 @@ impl Entry {
             "currency": statement.terms.currency,
             "cost_usd": money(&statement.cost_usd),
             "unpriced_calls": statement.unpriced_calls(),
+            "groups": statement.groups,
             "audit_index": (*audit_index > 0).then_some(audit_index),
             "files": files,
         });

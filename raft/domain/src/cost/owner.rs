@@ -1,8 +1,9 @@
 //! Finds the cost center and team that pay for a call.
 
 use crate::agent::AgentId;
+use crate::groups::CallGroups;
 use crate::ids::{ApiKeyId, PrincipalId, ProjectId, TenantId};
-use crate::limits::{LABEL_BYTES_MAX, RELEASE_36};
+use crate::limits::{FEATURE_LEVEL_DEFAULTS, LABEL_BYTES_MAX, RELEASE_36};
 use crate::model::{Attribution, AttributionTarget, Tags};
 use crate::state::State;
 
@@ -17,6 +18,10 @@ pub struct CostOwner {
     pub runs: Vec<ApiKeyId>,
     /// Replaces the caller's agent in the cost record. No decision reads it. Feature level 37.
     pub declared_agent: Option<AgentId>,
+    /// The caller's only project, if the call names none. It counts for costs, never for access. Feature level 37.
+    pub implied_project: Option<ProjectId>,
+    /// See [`State::groups_to_record`]. No decision reads it.
+    pub groups: Option<CallGroups>,
 }
 
 /// A caller, as far as attribution depends on it.
@@ -41,7 +46,15 @@ impl CostOwner {
         attributes: impl FnOnce() -> Option<Tags>,
     ) -> Self {
         let key = spender.key.filter(|_| state.feature_level() >= RELEASE_36);
+        let implies = spender.project.is_none()
+            && spender.tenant == payer
+            && state.feature_level() >= FEATURE_LEVEL_DEFAULTS;
+        let caller =
+            implies.then(|| state.principals.get(&(payer.clone(), spender.principal.clone()))).flatten();
+        let implied =
+            caller.filter(|one| one.value.projects.len() == 1).and_then(|one| one.value.projects.first());
         let mut owner = Self {
+            implied_project: implied.cloned(),
             key: key.and_then(|key| state.first_key(payer, key)).cloned(),
             runs: state.runs_of_call(key),
             ..Self::default()
@@ -53,7 +66,7 @@ impl CostOwner {
         if spender.tenant == payer && !state.plain.attributions.is_empty() {
             let targets = [
                 spender.key.map(|key| AttributionTarget::Key(state.root_key(key).as_str())),
-                spender.project.map(|project| AttributionTarget::Project(project.as_str())),
+                spender.project.or(implied).map(|project| AttributionTarget::Project(project.as_str())),
                 Some(AttributionTarget::Principal(spender.principal.as_str())),
             ];
             let groups =

@@ -81,11 +81,15 @@ impl State {
         if !self.has_group_records() {
             return self.group_names_of(tenant, principal);
         }
-        // Otherwise `--each group` would make the whole company share one amount.
-        let counts = |group: &&Group| !group.is_reported_as(Group::EVERYBODY) || self.is_referred_to(group);
         let groups =
             self.group_ids_of(tenant, principal).into_iter().filter_map(|id| self.group(tenant, id.as_str()));
-        groups.filter(counts).map(|group| group.id.to_string()).collect()
+        groups.filter(|group| self.counts_for_budgets(group)).map(|group| group.id.to_string()).collect()
+    }
+
+    /// The group of everybody counts only if it is named. Otherwise `--each group` would make the whole company share
+    /// one amount.
+    pub(super) fn counts_for_budgets(&self, group: &Group) -> bool {
+        !group.is_reported_as(Group::EVERYBODY) || self.is_referred_to(group)
     }
 
     /// Whether a budget or attribution has this name or pattern of groups.
@@ -120,11 +124,11 @@ impl State {
         group.map_or(text, Group::account)
     }
 
-    /// Whether [`Self::groups_of`] and the queries that take its result return the same in both states. It may return
-    /// false although they do.
+    /// Whether [`Self::groups_of`], the queries that take its result, and [`Self::groups_to_record`] return the same in
+    /// both states. It may return false although they do.
     pub fn has_same_groups(&self, other: &Self) -> bool {
         let (in_use, records) = (&self.lookup.groups_in_use, &self.plain);
-        (in_use.is_empty() && other.lookup.groups_in_use.is_empty())
+        (in_use.is_empty() && other.lookup.groups_in_use.is_empty() && !other.has_group_records())
             || (in_use.ptr_eq(&other.lookup.groups_in_use)
                 && self.subjects.ptr_eq(&other.subjects)
                 && self.grants.ptr_eq(&other.grants)

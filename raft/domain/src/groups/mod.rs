@@ -8,5 +8,7 @@ mod mapping;
 mod membership;
 mod migration;
 mod naming;
+mod recorded;
 
 pub use naming::slug;
+pub use recorded::{CallGroups, GroupResolver};

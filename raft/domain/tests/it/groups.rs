@@ -1,6 +1,7 @@
 //! A group keeps its members, access and budgets whatever happens to names, providers and upstreams.
 
 use only1mcp_domain::Rejection;
+use only1mcp_domain::groups::{CallGroups, GroupResolver};
 use only1mcp_domain::ids::{RecordId, RoleId};
 use only1mcp_domain::limits::{FEATURE_LEVEL_DEFAULTS, RELEASE_36};
 use only1mcp_domain::lookup::of_tenant;
@@ -328,4 +329,29 @@ fn upgrade_keeps_all_access_and_accounts() {
     world.must(delete("group", "engineering-partner"));
     before[1] = (vec!["viewer".to_owned()], vec!["b5".to_owned(), "each/choir".to_owned()]);
     assert_eq!(everybody(&world), before);
+}
+
+#[test]
+fn call_keeps_its_groups_including_those_that_get_a_record_later() {
+    let (acme, eve) = (tenant_id("acme"), principal_id("eve"));
+    assert_eq!(world_at(RELEASE_36).state.groups_to_record(&acme, &acme, &eve), None);
+    let mut world = world_at(FEATURE_LEVEL_DEFAULTS);
+    world.must(put(for_group("payroll", "payroll")));
+    log_in_at(&mut world, "company", "eve", &["payroll", "On Call", "chess"]);
+    let recorded = world.state.groups_to_record(&acme, &acme, &eve).unwrap();
+    let text = CallGroups::text(Some(&recorded));
+    let selects = |world: &World, name: &str| {
+        world.state.words_for_group(&acme, name).split(' ').any(|word| text.split(' ').any(|own| own == word))
+    };
+    assert!(selects(&world, "On Call") && !selects(&world, "sales"));
+    assert_eq!(world.state.groups_to_record(&tenant_id("other"), &acme, &eve), Some(CallGroups::default()));
+
+    world.must(put(for_group("sales", "sales")));
+    world.must(put(for_group("duty", "On Call")));
+    world.must(put(Group { reported_as: vec!["wages".into()], ..stored(&world, "payroll") }));
+    assert!(selects(&world, "on-call") && selects(&world, "payroll") && !selects(&world, "sales"));
+    assert_eq!(world.state.groups_of(&acme, &eve), ["on-call"]);
+    assert_eq!(world.state.groups_of_call(&acme, &recorded), ["on-call", "payroll"]);
+    let resolver = GroupResolver::new(&world.state, &acme);
+    assert!(resolver.ids(text).is_superset(&["on-call", "payroll"].into()));
 }

@@ -13,7 +13,8 @@ use crate::sums::TotalsError;
 /// Separates the values in the key of a group. It sorts before all other characters.
 const SEPARATOR: char = '\0';
 
-/// Selects the records whose key in a dimension is `value`. One on a run also finds it among the nested runs.
+/// Selects the records whose key in a dimension is `value`. One on a run also finds it among the nested runs. One on
+/// the caller's group has the [words for that group](only1mcp_domain::State::words_for_group).
 #[derive(Clone, Copy)]
 pub struct Condition<'a> {
     pub dimension: Dimension<'a>,
@@ -31,7 +32,14 @@ impl<'a> Condition<'a> {
     }
 
     pub(crate) fn accepts(self, key: &str) -> bool {
-        if self.is_on_run() { key.split('/').any(|run| run == self.value) } else { key == self.value }
+        match self.dimension {
+            Dimension::CallerGroup(resolver) if self.value.is_empty() => resolver.ids(key).is_empty(),
+            Dimension::CallerGroup(_) => {
+                self.value.split(' ').any(|word| key.contains(word) && key.split(' ').any(|own| own == word))
+            }
+            _ if self.is_on_run() => key.split('/').any(|run| run == self.value),
+            _ => key == self.value,
+        }
     }
 }
 

@@ -7,7 +7,7 @@ use only1mcp_domain::money::PicoUsd;
 
 use crate::accounts;
 use crate::billing::{CallTraits, is_plain_call};
-use crate::dimension::Attribute;
+use crate::dimension::{Attribute, caller_groups};
 use crate::part::{ACCOUNT_TABLE, BASIS_TABLE, Class, KIND_TABLE, Layer, TIME_TABLE, tag_table};
 use crate::posting::Posting;
 use crate::rows::Rows;
@@ -41,6 +41,7 @@ impl<'a> Contribution<'a> {
                 tags: cost.into_iter().flat_map(|cost| cost.tags.keys().cloned()).collect(),
                 has_own_basis: record.adjustment.is_some(),
                 corrected_ms: corrected_ms(record),
+                correction: record.correction().to_owned(),
             };
             amounts.push((class, Sums::of(posting, amount)?));
         }
@@ -80,7 +81,8 @@ impl<'a> Contribution<'a> {
             let class = match corrected_ms(record) {
                 None => rows.plain_class(),
                 corrected_ms => {
-                    rows.class(&Class { limits: vec![String::new()], corrected_ms, ..Class::default() })
+                    let (limits, correction) = (vec![String::new()], record.correction().to_owned());
+                    rows.class(&Class { limits, corrected_ms, correction, ..Class::default() })
                 }
             };
             rows.add_keyed(ACCOUNT_TABLE, class, &key, &sums)?;
@@ -94,11 +96,15 @@ impl<'a> Contribution<'a> {
         for (class, sums) in &self.amounts {
             let tags =
                 self.posting.call().into_iter().flat_map(|cost| cost.tags.values()).map(String::as_str);
-            let values = [self.posting.record.kind.text(), self.posting.basis().code()]
-                .into_iter()
-                .chain(self.attributes.iter().map(|key| &**key))
-                .chain(tags)
-                .chain(more.iter().map(|key| &**key));
+            let values = [
+                self.posting.record.kind.text(),
+                self.posting.basis().code(),
+                caller_groups(self.posting.call()),
+            ]
+            .into_iter()
+            .chain(self.attributes.iter().map(|key| &**key))
+            .chain(tags)
+            .chain(more.iter().map(|key| &**key));
             let class = rows.class(class);
             rows.add_joint(class, values, sums)?;
         }

@@ -1,9 +1,11 @@
 //! The dimensions by which a report groups records.
 
 use std::borrow::Cow;
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 
 use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::cost::Cost;
+use only1mcp_domain::groups::{CallGroups, GroupResolver};
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::ledger::Period;
 use only1mcp_domain::model::{PeriodKind, run_chain};
@@ -28,11 +30,17 @@ pub enum Dimension<'a> {
     Attribute(Attribute),
     /// The values of the tag with this key.
     Tag(&'a str),
+    /// The groups that the caller had. Totals keep them as one key, and a report counts that under each of them.
+    CallerGroup(&'a GroupResolver),
 }
 
 impl Dimension<'_> {
     pub fn is_session(self) -> bool {
         matches!(self, Self::Attribute(Attribute::Session))
+    }
+
+    pub fn is_caller_group(self) -> bool {
+        matches!(self, Self::CallerGroup(_))
     }
 
     pub(crate) fn is_run(self) -> bool {
@@ -41,7 +49,7 @@ impl Dimension<'_> {
 
     /// Whether it has so many values that only some totals include it.
     pub(crate) fn is_unbounded(self) -> bool {
-        self.is_session() || self.is_run()
+        self.is_session() || self.is_run() || self.is_caller_group()
     }
 
     /// Returns a text that no other dimension has.
@@ -53,6 +61,9 @@ impl Dimension<'_> {
             Self::Period { zone, kind, .. } => format!("{kind:?} in {zone}"),
             Self::Attribute(attribute) => attribute.name().to_owned(),
             Self::Tag(tag) => format!("tag {tag}"),
+            Self::CallerGroup(resolver) => {
+                format!("group {}", BuildHasherDefault::<DefaultHasher>::new().hash_one(resolver))
+            }
         }
     }
 
@@ -70,8 +81,13 @@ impl Dimension<'_> {
             Self::Period { zones, zone, kind } => calendar.key(zones, zone, kind, record.log_time)?.into(),
             Self::Attribute(attribute) => attribute.key(&record.tenant, cost),
             Self::Tag(tag) => cost.and_then(|cost| cost.tags.get(tag)).map_or("", String::as_str).into(),
+            Self::CallerGroup(_) => caller_groups(cost).into(),
         })
     }
+}
+
+pub(crate) fn caller_groups(cost: Option<&Cost>) -> &str {
+    cost.map_or("", |cost| CallGroups::text(cost.groups.as_ref()))
 }
 
 /// A property of a call. A correction has the attributes and tags of the record that it corrects.

@@ -21,6 +21,8 @@ pub struct Groups {
     merged: Sums,
     /// The calls of corrections that are in another group than what they correct. Only the total includes both.
     pub(crate) corrected_across: BasisSums,
+    /// The sum of all records, if one can be in several groups.
+    pub(crate) counted_once: Option<Box<Sums>>,
 }
 
 /// The groups as a report lists them.
@@ -46,6 +48,7 @@ impl Groups {
             has_empty_key: false,
             merged,
             corrected_across,
+            counted_once: None,
         }
     }
 
@@ -86,10 +89,11 @@ impl Groups {
         self.merged.records == 0
     }
 
-    /// Returns the sums of all groups.
+    /// Returns the sums of all groups, in which each record counts once.
     /// Errors: `Overflow`.
     pub fn total(&self) -> Result<Sums, TotalsError> {
-        let mut total = self.total_without(|_| false)?;
+        let mut total =
+            self.counted_once.as_deref().map_or_else(|| self.total_without(|_| false), |sums| Ok(*sums))?;
         total.shares.add(&self.corrected_across)?;
         Ok(total)
     }
@@ -116,12 +120,6 @@ impl Groups {
     /// Adds the groups that only `other` has, without costs, so that a comparison shows them too.
     pub fn add_missing_from(&mut self, other: &Self) -> Result<(), TotalsError> {
         other.iter().try_for_each(|(key, _)| self.add(key, &Sums::default()))
-    }
-
-    /// Drops the groups that are not wanted. Those that were not kept apart stay in the rest.
-    pub fn retain(&mut self, is_wanted: impl Fn(&str) -> bool) {
-        self.separate.retain(|key, _| is_wanted(key));
-        (self.without_key, self.has_empty_key, self.corrected_across) = Default::default();
     }
 
     /// Lists the first `max` groups, by key if `in_key_order` and else by cost, the highest first.

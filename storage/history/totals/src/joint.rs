@@ -1,5 +1,5 @@
-//! Joint totals: one row for each combination of kind, basis, attributes and tags that occurs in a span. A row names its
-//! values by their indexes in the part's dictionary.
+//! Joint totals: one row for each combination of kind, basis, groups, attributes and tags that occurs in a span. A row
+//! names its values by their indexes in the part's dictionary.
 
 use foldhash::fast::RandomState;
 use indexmap::IndexMap;
@@ -10,9 +10,10 @@ use crate::dimension::{Attribute, Calendar, Dimension};
 use crate::part::{Class, EXPIRED_BASIS, Layer, Part, Row, Selected};
 use crate::sums::{Sums, TotalsError};
 
-/// Its rows have the codes of the kind, the basis, [`Attribute::ALL`] and the tags that the class names.
+/// Its rows have the codes of the kind, the basis, the caller's groups, [`Attribute::ALL`] and the tags that the class names.
 /// In [`Layer::Sessions`], that of the session follows, and in [`Layer::Runs`] all of [`Attribute::UNBOUNDED`].
 pub(crate) const JOINT_TABLE: &str = "joint";
+const FIRST_ATTRIBUTE: usize = 3;
 
 /// Returns the smallest layer that has all dimensions.
 pub(crate) fn layer(by: &[Dimension<'_>], filter: &[Condition<'_>]) -> Layer {
@@ -40,6 +41,7 @@ enum Column<'a> {
     Fixed(String),
     Kind,
     Basis,
+    CallerGroups,
     /// A position in [`Attribute::ALL`].
     Attribute(usize),
     Tag(&'a str),
@@ -54,6 +56,7 @@ impl<'a> Column<'a> {
             Dimension::None => Self::Fixed(String::new()),
             Dimension::Kind => Self::Kind,
             Dimension::Basis => Self::Basis,
+            Dimension::CallerGroup(_) => Self::CallerGroups,
             Dimension::Period { zones, zone, kind } => {
                 Self::Fixed(Calendar::default().key(zones, zone, kind, at)?)
             }
@@ -79,13 +82,12 @@ impl<'a> Column<'a> {
             Self::Kind => 0,
             Self::Basis if !class.has_basis(expired) => return Some(EXPIRED_BASIS.code()),
             Self::Basis => 1,
-            Self::Attribute(_) | Self::Tag(_) | Self::Unbounded(_) if !class.is_attributed(expired) => {
-                return Some("");
-            }
-            Self::Attribute(position) => 2 + position,
-            Self::Unbounded(position) => 2 + Attribute::ALL.len() + class.tags.len() + position,
+            _ if !class.is_attributed(expired) => return Some(""),
+            Self::CallerGroups => 2,
+            Self::Attribute(position) => FIRST_ATTRIBUTE + position,
+            Self::Unbounded(position) => FIRST_ATTRIBUTE + Attribute::ALL.len() + class.tags.len() + position,
             Self::Tag(tag) => match class.tags.iter().position(|key| key == tag) {
-                Some(position) => 2 + Attribute::ALL.len() + position,
+                Some(position) => FIRST_ATTRIBUTE + Attribute::ALL.len() + position,
                 None => return Some(""),
             },
         };
@@ -122,9 +124,7 @@ impl<'a> Columns<'a> {
     ) -> Option<Vec<Selected>> {
         let values = self.by.iter().map(|column| match column {
             Column::Fixed(value) => Some(value.as_str()),
-            Column::Kind | Column::Basis | Column::Attribute(_) | Column::Tag(_) | Column::Unbounded(_) => {
-                None
-            }
+            _ => None,
         });
         let mut key = String::new();
         write_key(&mut key, values.collect::<Option<Vec<_>>>()?.into_iter());
@@ -139,15 +139,15 @@ impl<'a> Columns<'a> {
     /// Returns the keys and sums that count in a report; `None` if a row is malformed.
     pub(crate) fn select(&self, part: &Part, limit: &str, expired: TimestampMs) -> Option<Vec<Selected>> {
         let is_absent = |(column, wanted): &(Column<'_>, Condition<'_>)| {
-            matches!(column, Column::Attribute(_) | Column::Tag(_) | Column::Unbounded(_))
+            !matches!(column, Column::Fixed(_) | Column::Kind | Column::Basis)
                 && !wanted.value.is_empty()
                 && part.values.iter().all(|value| !wanted.accepts(value))
         };
         if self.filter.iter().any(is_absent) {
             return Some(Vec::new());
         }
-        let mut groups: IndexMap<(String, Option<u64>), Sums, RandomState> = IndexMap::default();
-        let (mut key, mut values) = ((String::new(), None), Vec::new());
+        let mut groups: IndexMap<(String, Option<u64>, String), Sums, RandomState> = IndexMap::default();
+        let (mut key, mut values) = ((String::new(), None, String::new()), Vec::new());
         part.visit_rows(JOINT_TABLE, limit, |class, row| {
             for (column, wanted) in &self.filter {
                 if !wanted.accepts(column.value(part, class, row, expired)?) {
@@ -160,6 +160,7 @@ impl<'a> Columns<'a> {
             }
             write_key(&mut key.0, values.iter());
             key.1 = class.corrected_ms;
+            key.2.clone_from(&class.correction);
             match groups.get_mut(&key) {
                 Some(group) => class.add_to(group, row, expired),
                 None => class.add_to(groups.entry(key.clone()).or_default(), row, expired),
@@ -168,7 +169,12 @@ impl<'a> Columns<'a> {
         Some(
             groups
                 .into_iter()
-                .map(|((key, corrected_ms), sums)| Selected { key, sums, corrected_ms })
+                .map(|((key, corrected_ms, correction), sums)| Selected {
+                    key,
+                    sums,
+                    corrected_ms,
+                    correction,
+                })
                 .collect(),
         )
     }

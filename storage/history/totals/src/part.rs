@@ -21,7 +21,7 @@ use crate::span::round_down;
 use crate::sums::Sums;
 
 /// Totals of any other version are computed again, so a change of format or meaning only has to raise it.
-pub(crate) const VERSION: u8 = 6;
+pub(crate) const VERSION: u8 = 7;
 
 /// The sets of totals of a span. They are stored apart, so that a report by one dimension reads only the small one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -99,6 +99,9 @@ pub(crate) struct Class {
     pub corrected_ms: Option<u64>,
     #[prost(bool, tag = "4")]
     pub has_own_basis: bool,
+    /// For corrections, the code of what they do.
+    #[prost(string, tag = "5")]
+    pub correction: String,
 }
 
 impl Class {
@@ -138,6 +141,7 @@ pub(crate) struct Selected {
     pub sums: Sums,
     /// As in [`Class`].
     pub corrected_ms: Option<u64>,
+    pub correction: String,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -281,6 +285,7 @@ impl Part {
                     key,
                     sums,
                     corrected_ms,
+                    correction: class.correction.clone(),
                 }));
                 Some(())
             })
@@ -296,6 +301,8 @@ impl Part {
             })?,
             Dimension::Period { .. } => take(TIME_TABLE, &|_, key| Some(key))?,
             Dimension::Attribute(attribute) => take(attribute.name(), &attributed)?,
+            // Only joint totals have it.
+            Dimension::CallerGroup(_) => return None,
             Dimension::Tag(tag) => {
                 take(&tag_table(tag), &attributed)?;
                 take(KIND_TABLE, &|class, _| class.tags.iter().all(|key| key != tag).then(String::new))?;
@@ -308,8 +315,9 @@ impl Part {
     pub(crate) fn accounts(&self) -> Option<Vec<Selected>> {
         let mut selected = Vec::new();
         self.visit_rows(ACCOUNT_TABLE, "", |class, row| {
-            let (key, corrected_ms) = (row.key.clone(), class.corrected_ms);
-            row.sums().map(|sums| selected.push(Selected { key, sums, corrected_ms }))
+            let (key, corrected_ms, correction) =
+                (row.key.clone(), class.corrected_ms, class.correction.clone());
+            row.sums().map(|sums| selected.push(Selected { key, sums, corrected_ms, correction }))
         })?;
         Some(selected)
     }

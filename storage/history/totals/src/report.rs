@@ -1,11 +1,11 @@
 //! Adds up the costs of a period: from totals where there are any, and the rest from the records.
 
-use only1mcp_domain::cost::CostRecord;
+use only1mcp_domain::cost::{AdjustmentKind, CostRecord};
 use only1mcp_domain::ledger::LimitId;
 use only1mcp_domain::time::{DAY_MS, TimestampMs};
 
 use crate::accounts;
-use crate::breakdown::{Condition, holds, write_key};
+use crate::breakdown::{Condition, holds, key_values, write_key};
 use crate::correction_days::rest_of_days;
 use crate::dimension::{Calendar, Dimension};
 use crate::groups::Groups;
@@ -50,6 +50,9 @@ struct Tally<'a> {
     start: TimestampMs,
     /// The end of the period, if corrections count at the time of their calls.
     end_by_call: Option<TimestampMs>,
+    /// These two are as in [`CostHistory`].
+    only_by_call: Option<AdjustmentKind>,
+    left_out: &'static [AdjustmentKind],
     /// Whether the records that are visited now were posted after the period.
     is_past_end: bool,
     expired_before: TimestampMs,
@@ -78,10 +81,10 @@ impl<S: Source> CostHistory<'_, S> {
             (
                 cache,
                 self.report_key(&format!(
-                    "{} {limit:?} {} {}",
+                    "{} {limit:?} {} {:?}",
                     start.0,
                     grouping.describe(),
-                    self.correction_days.is_some()
+                    (self.correction_days.is_some(), self.only_by_call, self.left_out)
                 )),
             )
         });
@@ -98,6 +101,8 @@ impl<S: Source> CostHistory<'_, S> {
             limit,
             start,
             end_by_call: self.correction_days.as_ref().map(|_| to),
+            only_by_call: self.only_by_call,
+            left_out: self.left_out,
             is_past_end: false,
             expired_before: self.expired_before,
             report: match earlier {
@@ -151,21 +156,21 @@ impl<E: From<TotalsError>> Visitor<E> for Tally<'_> {
         if self.needs_records(&rows) {
             return Ok(Visited::NeedsRecords);
         }
-        rows.retain(|row| self.counts(row.corrected_ms.map(TimestampMs)));
+        rows.retain(|row| self.counts(row.corrected_ms.map(TimestampMs), &row.correction));
         self.add_rows(rows, part.records, at)?;
         Ok(Visited::Added)
     }
 
     fn needs_original(&self, correction: Posting<'_>) -> bool {
-        self.counts(Some(correction.call_time()))
+        self.counts(Some(correction.call_time()), correction.record.correction())
     }
 
     fn record(&mut self, posting: Posting<'_>) -> Result<(), E> {
         let corrected = posting.record.corrects.map(|_| posting.call_time());
-        if !self.counts(corrected) {
+        if !self.counts(corrected, posting.record.correction()) {
             return Ok(());
         }
-        let redated = corrected.filter(|_| self.end_by_call.is_some());
+        let redated = corrected.filter(|_| self.is_by_call(posting.record.correction()));
         let redated = redated.map(|log_time| CostRecord { log_time, ..posting.record.clone() });
         Ok(self.add_record(Posting { record: redated.as_ref().unwrap_or(posting.record), ..posting })?)
     }
@@ -215,9 +220,16 @@ impl<'a> Grouping<'a> {
 }
 
 impl Tally<'_> {
-    /// Whether a record counts, given the time of the call that it corrects.
-    fn counts(&self, corrected: Option<TimestampMs>) -> bool {
-        self.end_by_call.zip(corrected).map_or(!self.is_past_end, |(end, at)| (self.start..end).contains(&at))
+    /// Whether a correction with this code counts at the time of its call.
+    fn is_by_call(&self, correction: &str) -> bool {
+        self.end_by_call.is_some() && self.only_by_call.is_none_or(|kind| kind.code() == correction)
+    }
+
+    /// Whether a record counts, given the time of the call that it corrects and the code of the correction.
+    fn counts(&self, corrected: Option<TimestampMs>, correction: &str) -> bool {
+        let by_call = self.end_by_call.zip(corrected).filter(|_| self.is_by_call(correction));
+        self.left_out.iter().all(|kind| kind.code() != correction)
+            && by_call.map_or(!self.is_past_end, |(end, at)| (self.start..end).contains(&at))
     }
 
     /// Whether a row cannot tell if the calls that it corrects are within the period, or in which group.
@@ -229,9 +241,9 @@ impl Tally<'_> {
         let is_by_period = matches!(self.grouping, Grouping::Joint { by, .. } if by.iter().any(|by| matches!(by, Dimension::Period { .. })));
         let is_regrouped = || {
             is_by_period
-                && rows
-                    .iter()
-                    .any(|row| row.corrected_ms.is_some_and(|ms| self.counts(Some(TimestampMs(ms)))))
+                && rows.iter().filter(|row| self.is_by_call(&row.correction)).any(|row| {
+                    row.corrected_ms.is_some_and(|ms| self.counts(Some(TimestampMs(ms)), &row.correction))
+                })
         };
         is_divided(self.start) || self.end_by_call.is_some_and(|end| is_divided(end) || is_regrouped())
     }
@@ -244,12 +256,13 @@ impl Tally<'_> {
         mut at: TimestampMs,
     ) -> Result<(), TotalsError> {
         self.report.records += records;
-        for Selected { mut key, sums, corrected_ms } in rows {
+        for Selected { mut key, sums, corrected_ms, correction } in rows {
+            let call_ms = corrected_ms.filter(|_| self.is_by_call(&correction));
             if let Grouping::Single(Dimension::Period { zones, zone, kind }) = self.grouping
                 && let Some(calendar) = self.calendars.first_mut()
             {
                 let posted_ms = key.parse().map_err(|_| TotalsError::OutsideCalendar)?;
-                at = TimestampMs(corrected_ms.filter(|_| self.end_by_call.is_some()).unwrap_or(posted_ms));
+                at = TimestampMs(call_ms.unwrap_or(posted_ms));
                 key = calendar.key(zones, zone, kind, at)?;
             }
             self.add(&key, sums, at, corrected_ms.map(TimestampMs))?;
@@ -288,14 +301,18 @@ impl Tally<'_> {
         at: TimestampMs,
         corrected: Option<TimestampMs>,
     ) -> Result<(), TotalsError> {
+        let (by, filter) = self.grouping.parts();
         if let Some(corrected) = corrected {
-            let (by, filter) = self.grouping.parts();
             let separates = |dimension: &Dimension<'_>| match *dimension {
                 Dimension::Kind => true,
                 Dimension::Period { zones, zone, kind } => {
                     zones.period(zone, kind, at).is_none_or(|period| !period.contains(corrected))
                 }
-                Dimension::None | Dimension::Basis | Dimension::Attribute(_) | Dimension::Tag(_) => false,
+                Dimension::None
+                | Dimension::Basis
+                | Dimension::Attribute(_)
+                | Dimension::Tag(_)
+                | Dimension::CallerGroup(_) => false,
             };
             if corrected < self.start || filter.iter().any(|condition| separates(&condition.dimension)) {
                 sums.shares.take_calls();
@@ -303,6 +320,19 @@ impl Tally<'_> {
                 self.report.groups.corrected_across.add(&sums.shares.take_calls())?;
             }
         }
-        self.report.groups.add(key, &sums)
+        let ids = key_values(key, by.len()).zip(by).find_map(|(value, by)| match by {
+            Dimension::CallerGroup(resolver) => Some(resolver.ids(value)),
+            _ => None,
+        });
+        let Some(ids) = ids else { return self.report.groups.add(key, &sums) };
+        self.report.groups.counted_once.get_or_insert_default().add(&sums)?;
+        let (values, mut key) = (Vec::from_iter(key_values(key, by.len())), String::new());
+        for id in ids.iter().copied().chain(ids.is_empty().then_some("")) {
+            let values =
+                values.iter().zip(by).map(|(value, by)| if by.is_caller_group() { id } else { *value });
+            write_key(&mut key, values);
+            self.report.groups.add(&key, &sums)?;
+        }
+        Ok(())
     }
 }

@@ -1,6 +1,7 @@
 //! Copies cost records to a table with the columns of SQL's `cost_records`. A record's id is the key, so a retry adds no row.
 
 use only1mcp_domain::cost::CostPosition;
+use only1mcp_domain::groups::GroupResolver;
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_tables::costs::cost_row;
@@ -56,10 +57,10 @@ pub(super) async fn send(link: &Connector, batch: &Batch) -> AttemptResult {
         while let Some(mut page) = scan.page().await.map_err(|Unreadable(why)| why)? {
             page.retain(|record| record.audit_index.0 <= batch.to);
             let Some(next) = page.last().map(|last| CostPosition::of(last).following()) else { break };
-            let mut rows = Vec::new();
+            let (mut rows, groups) = (Vec::new(), GroupResolver::new(&state, tenant));
             for record in page.into_iter().filter(|record| record.audit_index.0 > batch.after) {
                 let original = history.original(&record).await.map_err(|Unreadable(why)| why)?;
-                rows.push(row(cost_row(record, original).map_err(|_| "a cost is too large")?));
+                rows.push(row(cost_row(record, original, &groups).map_err(|_| "a cost is too large")?));
             }
             if !rows.is_empty() {
                 database

@@ -83,3 +83,18 @@ fn provider_usage_has_corrections_and_answered_names() {
     assert!(big.answered_models.contains("big-0806"));
     assert_eq!(models[&("llm".to_owned(), "llm__ask".to_owned())].cost.0, 1);
 }
+
+#[test]
+fn statement_lists_its_twenty_costliest_groups_and_counts_each_call_once() {
+    let mut world = World::new();
+    let many = (0..19).map(|number| format!("g{number:02}")).collect::<Vec<_>>().join(" ");
+    world.call(NOVEMBER, "a", "", usd("2")).groups = format!("{many} ml").parse().ok();
+    world.call(NOVEMBER, "a", "", usd("4")).groups = "ml".parse().ok();
+    world.call(NOVEMBER, "a", "", usd("1")).groups = "small".parse().ok();
+    world.call(NOVEMBER, "b", "", usd("1"));
+    world.correct(NOVEMBER + 1, 1, usd("1"));
+    let statements = world.close("2026-11").1;
+    let listed: Vec<_> = statements[0].groups.iter().map(|one| (&*one.id, &*one.cost_usd)).collect();
+    assert_eq!((listed.len(), listed[0], listed[19]), (20, ("ml", "5"), ("g18", "2")));
+    assert_eq!((&*statements[0].cost_usd, statements[1].groups.len()), ("6", 0));
+}

@@ -1,5 +1,6 @@
 //! What the three formats show, and that their bytes stay.
 
+use only1mcp_chargeback::StatementGroup;
 use only1mcp_domain::hash::Sha3;
 use only1mcp_statements::FORMATS;
 use only1mcp_statements::StatementFormat::{Csv, Html, Pdf};
@@ -41,6 +42,20 @@ fn documents_with_shares_show_them_and_keep_their_bytes() {
     let digests = FORMATS
         .map(|format| format!("{} {format:?}\n", Sha3::digest(render(&statement, Some(4_711), "", format))));
     golden("documents-with-basis.v1.txt", digests.concat().as_bytes());
+}
+
+#[test]
+fn documents_with_groups_show_them_and_keep_their_bytes() {
+    let groups = [("ml", "<ML>", "1200.5"), ("ops", "", "7"), ("?", "", "3"), ("", "", "1")];
+    let mut statement = typical();
+    for (id, name, cost_usd) in groups {
+        statement.groups.push(StatementGroup { id: id.into(), name: name.into(), cost_usd: cost_usd.into() });
+    }
+    let expected = "&lt;ML&gt; 1,200.5 USD; ops 7 USD; groups not recorded 3 USD; no group 1 USD.";
+    assert!(text(&statement, "", Html).contains(expected));
+    let digests = FORMATS
+        .map(|format| format!("{} {format:?}\n", Sha3::digest(render(&statement, Some(4_711), "", format))));
+    golden("documents-with-groups.v1.txt", digests.concat().as_bytes());
 }
 
 #[test]

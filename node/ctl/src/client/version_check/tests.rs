@@ -19,7 +19,7 @@ use crate::client::session::{Connection, Session};
 use crate::output::Output;
 
 /// The other new fields of requests, which the previous release may ignore.
-const HARMLESS_FIELDS: [&str; 8] = [
+const HARMLESS_FIELDS: [&str; 12] = [
     // Only the server sets these.
     "Approval.issued_key",
     "KeyTerms.made_by",
@@ -27,6 +27,10 @@ const HARMLESS_FIELDS: [&str; 8] = [
     "ListGroupsRequest.count_members",
     // That release asks for no confirmation.
     "SetRetentionRequest.allow_shorter_retention",
+    "ApplyRequest.allow_backdating",
+    "ApplyRequest.allow_unusual_price",
+    "ImportPricesRequest.allow_unusual_price",
+    "PutPriceRequest.allow_unusual_price",
     // That release replaces a record as a whole.
     "WantedRecord.clear",
     "WantedRecord.keep",
@@ -34,8 +38,11 @@ const HARMLESS_FIELDS: [&str; 8] = [
     "WriteOptions.keep",
 ];
 
+/// The new values of enums, which the previous release refuses by itself.
+const REFUSED_VALUES: [&str; 1] = ["COST_DIMENSION_GROUP"];
+
 /// Each line of `previous.txt` has a message or enum of the previous release's requests, and its numbers. After a release,
-/// add the numbers of both lists of fields to it, and empty the lists.
+/// add the numbers of the lists of fields and values to it, and empty the lists.
 #[test]
 fn every_new_field_of_a_request_is_listed() {
     let previous: BTreeMap<&str, Vec<&str>> = include_str!("previous.txt")
@@ -62,7 +69,8 @@ fn every_new_field_of_a_request_is_listed() {
             match field.kind() {
                 Kind::Message(nested) => queue.push(nested),
                 Kind::Enum(choice) => choice.values().for_each(|value| {
-                    let is_known = is_known(choice.full_name(), value.number().to_string());
+                    let is_known = is_known(choice.full_name(), value.number().to_string())
+                        || REFUSED_VALUES.contains(&value.name());
                     assert!(is_known, "{} needs a new field, which `ctl` can refuse", value.full_name());
                 }),
                 _ => {}

@@ -93,6 +93,7 @@ fn column_of(dimension: Dimension<'_>) -> Option<&'static str> {
         Dimension::Attribute(Attribute::RunChain) => "run_chain",
         Dimension::Attribute(Attribute::Model | Attribute::Run)
         | Dimension::None
+        | Dimension::CallerGroup(_)
         | Dimension::Period { .. }
         | Dimension::Tag(_) => return None,
     })

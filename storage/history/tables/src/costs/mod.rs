@@ -18,7 +18,7 @@ pub use builder::build_ahead;
 pub use locator::ColumnLocator;
 pub use only1mcp_cluster::ChunkedFile;
 pub use part::{COLUMNS_FORMAT, ColumnSource, day_keys};
-pub use row::{COST_RECORDS, cost_row, record_id};
+pub use row::{COST_RECORDS, cost_row, record_id, resolve_groups};
 pub use scan::CostScan;
 pub use summary::{COUNT_COLUMN, MEASURES};
 pub use unit::{CostUnit, Damaged};

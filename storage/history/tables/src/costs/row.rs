@@ -2,6 +2,7 @@
 //! Source: specification, "Cost Tracking & Chargeback", `CostRecord`.
 
 use only1mcp_domain::cost::{Cost, CostBasis, CostPosition, CostRecord};
+use only1mcp_domain::groups::{CallGroups, GroupResolver};
 use only1mcp_domain::model::Permission;
 use only1mcp_domain::money::{Overflow, PicoUsd};
 use only1mcp_domain::price::{CostClass, Meter};
@@ -94,14 +95,37 @@ impl CostRow {
 }
 
 /// Returns the values of a record's row, in the order of the columns. `original` is the record that it corrects.
-pub fn cost_row(record: CostRecord, original: Option<CostRecord>) -> Result<Vec<Value<'static>>, Overflow> {
+pub fn cost_row(
+    record: CostRecord,
+    original: Option<CostRecord>,
+    resolver: &GroupResolver,
+) -> Result<Vec<Value<'static>>, Overflow> {
     let row = CostRow::new(record, original)?;
-    let owned = |value| match value {
+    let owned = |name: &str, value| match value {
         Value::Null => Value::Null,
+        Value::Text(text) if name == "groups" => resolve_groups(&text, resolver).into(),
         Value::Text(text) => String::from(text).into(),
         Value::Number(number) => Value::Number(number),
     };
-    Ok(CostRow::GETTERS.iter().map(|get| owned(get(&row))).collect())
+    Ok(CostRow::COLUMNS
+        .iter()
+        .zip(CostRow::GETTERS)
+        .map(|(column, get)| owned(column.name, get(&row)))
+        .collect())
+}
+
+/// Returns the stored form of the column `groups`: the record's words as a JSON array. None needs an escape.
+fn groups(cost: &Cost) -> String {
+    match CallGroups::text(cost.groups.as_ref()) {
+        "" => "[]".to_owned(),
+        words => format!("[\"{}\"]", words.replace(' ', "\",\"")),
+    }
+}
+
+/// Returns what a reader gets for a stored value of the column `groups`.
+pub fn resolve_groups(stored: &str, resolver: &GroupResolver) -> String {
+    let words = stored.replace(['[', ']', '"', ','], " ");
+    resolver.ids(&words).into_iter().collect::<serde_json::Value>().to_string()
 }
 
 fn tags(cost: &Cost) -> Value<'_> {
@@ -154,11 +178,13 @@ columns! { row: CostRow;
     geography: Text, "Where it served the call." => row.call().map(|cost| cost.service.geography.as_str());
     call_time: Timestamp, "When the call was posted. For a correction, the timestamp of the record that it corrects."
         => row.call_time;
-    correction: Text, "For a correction: refund, reprice, reassign, restore or opening_balance." => row.record.correction();
+    correction: Text, "For a correction: refund, reprice, reassign, restore, first_price or opening_balance." => row.record.correction();
     run_id: Text, "The outermost run that the call counts against."
         => row.call().and_then(|cost| cost.runs.first()).map(|run| run.as_str());
     run_chain: Text, "The ids of all its runs, outermost first, joined by /."
         => row.call().map(|cost| only1mcp_domain::model::run_chain(&cost.runs));
+    groups: Json, "The ids of the groups that the caller had at the call, as an array. ? stands for groups that were not recorded."
+        => row.call().map(groups);
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ use jiff::tz::TimeZone;
 use jiff::{Span, Timestamp};
 use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::cost::{Adjustment, AdjustmentKind, CostBasis, CostKind, CostPosition, CostRecord};
+use only1mcp_domain::groups::{CallGroups, GroupResolver};
 use only1mcp_domain::ledger::Period;
 use only1mcp_domain::model::{Measure, PeriodKind};
 use only1mcp_domain::money::PicoUsd;
@@ -113,6 +114,7 @@ fn naive_key(kept: &[&CostRecord], record: &CostRecord, by: Dimension<'_>) -> St
             Iana.period(zone, kind, record.log_time).unwrap().start.0.to_string()
         }
         (Dimension::None, _) | (_, None) => String::new(),
+        (Dimension::CallerGroup(_), Some(cost)) => CallGroups::text(cost.groups.as_ref()).to_owned(),
         (Dimension::Tag(tag), Some(cost)) => cost.tags.get(tag).cloned().unwrap_or_default(),
         (Dimension::Attribute(attribute), Some(cost)) => match attribute {
             Attribute::Principal if cost.caller_tenant == acme() => cost.principal.to_string(),
@@ -235,6 +237,31 @@ proptest! {
                 let query = Breakdown { from, to, by: &by, filter: &[], limit: None };
                 prop_assert_eq!(world.breakdown(&query), naive_report(&world, &query));
             }
+        }
+    }
+
+    #[test]
+    fn record_counts_under_each_of_its_groups_and_once_in_the_total(
+        records in records(time()),
+        from in time(),
+        part_records_max in 1..9_u64,
+    ) {
+        let bounds = Bounds { part_records_max, hour_records_min: 1, ..Bounds::default() };
+        let (world, resolver) = (World { bounds, ..World::new(records, APRIL + 2 * DAY_MS) }, GroupResolver::default());
+        let (group, team) = (Dimension::CallerGroup(&resolver), Dimension::Attribute(Attribute::Team));
+        let whole = Breakdown { from: TimestampMs(from), to: TimestampMs(u64::MAX), by: &[group], filter: &[], limit: None };
+        let sets = naive_report(&world, &whole).0;
+        let rows = world.breakdown(&Breakdown { by: &[team, group], ..whole.clone() }).0;
+        prop_assert_eq!(rows.total, sets.total);
+        for (id, keys) in [("ml", &["ml", "ml ops"][..]), ("ops", &["ml ops", "ops #1f"]), ("?", &["?"]), ("", &[""])] {
+            let cost = |of: &Listing, has: &dyn Fn(&str) -> bool| -> i128 {
+                of.groups.iter().filter(|(key, _)| has(key)).map(|(_, sums)| sums.cost.0).sum()
+            };
+            let expected = cost(&sets, &|key| keys.contains(&key));
+            prop_assert_eq!(cost(&rows, &|key| key.ends_with(&format!("\0{id}"))), expected);
+            let query = Breakdown { by: &[], filter: &[Condition { dimension: group, value: id }], ..whole.clone() };
+            prop_assert_eq!(world.breakdown(&query).0.total.cost.0, expected);
+            prop_assert_eq!(world.list(&query, false).iter().sum::<i128>(), expected);
         }
     }
 

@@ -209,7 +209,9 @@ pub fn call(at: u64, index: u64, mut seed: u64) -> CostRecord {
         estimated: index % 4 == 2,
         delivered: false,
         composite: false,
+        parts: Default::default(),
         budget_models: Vec::new(),
+        groups: ["", "ml", "ml ops", "ops #1f"].get(index as usize % 5).map(|text| text.parse().unwrap()),
         runs: (0..pico % 3)
             .map(|depth| only1mcp_domain::ids::ApiKeyId::new(format!("r{depth}{}", pico % 2)).unwrap())
             .collect(),

@@ -10,6 +10,7 @@ use pb::plan_tool_change_response::Write;
 use super::cells::{self, amount_text};
 use crate::context::Context;
 use crate::error::ConsoleError;
+use crate::finance::costs::omissions;
 use crate::finance::money::total_text;
 use crate::list::WINDOW_ROWS;
 use crate::params::segment;
@@ -27,8 +28,10 @@ pub(crate) struct GroupBudgets {
     /// The other budgets that name the group.
     others: Vec<pb::Budget>,
     forecast: Option<pb::BudgetForecast>,
-    /// Of its present members in this month; `None` if it is unknown.
+    /// This month, by person; `None` if it is unknown.
     spend: Option<pb::ReportCostsResponse>,
+    /// What selects the group in a cost report.
+    key: String,
 }
 
 fn scope(group: &str) -> Option<BudgetScope> {
@@ -70,12 +73,13 @@ impl GroupBudgets {
             let request = pb::ForecastBudgetsRequest { budget: budget.id.clone(), ..Default::default() };
             found.forecast = cells::forecasts(ctx, request).await?.pop();
         }
+        found.key.clone_from(if group.id.is_empty() { &group.name } else { &group.id });
         let request = pb::ReportCostsRequest {
             tenant: ctx.tenant.clone(),
             period: "this-month".to_owned(),
             by: pb::CostDimension::Principal.into(),
             groups_max: WINDOW_ROWS,
-            group_name: if group.id.is_empty() { &group.name } else { &group.id }.clone(),
+            group_name: found.key.clone(),
             ..Default::default()
         };
         found.spend = ctx.admin.call(request).await.ok().filter(|report| !report.too_many_groups);
@@ -83,10 +87,16 @@ impl GroupBudgets {
     }
 
     pub(crate) fn figures(&self, ctx: &Context) -> Markup {
-        let total = self.spend.as_ref().map(|report| report.total.clone().unwrap_or_default());
-        let spend = total.map(|total| {
-            Stat::new("Spend this month", total_text(&total.cost, total.unpriced_calls))
-                .note(Tone::Neutral, "Of its present members")
+        let spend = self.spend.as_ref().map(|report| {
+            let total = report.total.clone().unwrap_or_default();
+            let label = if report.groups_unrecorded.is_some() {
+                "Known spend this month"
+            } else {
+                "Spend this month"
+            };
+            Stat::new(label, total_text(&total.cost, total.unpriced_calls))
+                .note(Tone::Neutral, "Of whoever was a member at the call")
+                .link(ctx.link("costs", &[("group", &self.key), ("by", "principal")]))
         });
         let used = self.monthly.as_ref().map(|(budget, _)| {
             let posted = self.forecast.as_ref().map_or("0", |forecast| &forecast.posted);
@@ -97,7 +107,10 @@ impl GroupBudgets {
                 )
                 .link(ctx.link(&format!("budgets/{}", segment(&budget.id)), &[]))
         });
-        html! { @if spend.is_some() || used.is_some() { (stats(spend.into_iter().chain(used))) } }
+        html! {
+            @if spend.is_some() || used.is_some() { (stats(spend.into_iter().chain(used))) }
+            @if let Some(report) = &self.spend { (omissions(report)) }
+        }
     }
 
     /// Empty if it is unknown.
@@ -105,9 +118,11 @@ impl GroupBudgets {
         let Some(report) = &self.spend else { return Markup::default() };
         match report.groups.iter().find(|one| one.key == principal) {
             Some(own) => html! {
-                a href=(ctx.url_with("costs", &[("principal", principal)])) { (total_text(&own.cost, own.unpriced_calls)) }
+                a href=(ctx.url_with("costs", &[("principal", principal), ("group", &self.key)])) { (total_text(&own.cost, own.unpriced_calls)) }
             },
-            None => html! { @if report.rest.is_none() { span.muted { (money_text("0")) } } },
+            None => {
+                html! { @if report.rest.is_none() && report.groups_unrecorded.is_none() { span.muted { (money_text("0")) } } }
+            }
         }
     }
 

@@ -96,9 +96,10 @@ pub(super) async fn card(
             continue;
         }
         let (part, url) = open(ctx, scope, by, &group.key);
-        let id = (by.by == By::Principal).then_some(&group.key);
+        let id = matches!(by.by, By::Principal | By::Group).then_some(&group.key);
+        let name = report.group_names.get(&group.key).unwrap_or(&group.key);
         push(
-            html! { a href=(url) title=[id] { bdi { (by.value_text(ctx, &group.key, &names)) } } },
+            html! { a href=(url) title=[id] { bdi { (by.value_text(ctx, name, &names)) } } },
             group,
             Some(&part),
         );
@@ -115,8 +116,10 @@ pub(super) async fn card(
     }
     let note = if report.rest_groups > 0 { "All others are sorted as one row" } else { "" };
     let url = scope.url(ctx, "costs/breakdown.csv", &[("by", &by.name())]);
-    Card::new(&format!("By {}", by.noun()))
-        .action(html! { a.button.small href=(url) { (icon(icons::LuDownload)) "Download CSV" } })
+    let card = Card::new(&format!("By {}", by.noun()));
+    let overlap = "A call counts for each group that its caller had, and once in the total.";
+    let card = if by.by == By::Group { card.note(overlap) } else { card };
+    card.action(html! { a.button.small href=(url) { (icon(icons::LuDownload)) "Download CSV" } })
         .flush(html! { div.cost-breakdown { (ctx.list(table).unpaged().note(note)) } })
 }
 

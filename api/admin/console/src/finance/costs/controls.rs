@@ -3,11 +3,13 @@
 use http::StatusCode;
 use maud::{Markup, html};
 use only1mcp_design::{Field, format, icon, icons, tabs};
+use only1mcp_proto::admin as pb;
 
 use super::period::{CUSTOM, PRESETS, Period, THIS_MONTH, month_of};
 use super::scope::Scope;
 use super::{OVERVIEW, RECORDS, REPAIR};
 use crate::context::Context;
+use crate::finance::money::total_text;
 use crate::names::Names;
 use crate::page::Page;
 use crate::reply::Outcome;
@@ -97,7 +99,20 @@ fn form(ctx: &Context, scope: &Scope, error: &str, more: Markup) -> Markup {
     })
 }
 
-/// Says that the sums of a report lack records that have expired, if they do.
+/// Says which records the sums of a report lack, if any.
+pub(in crate::finance) fn omissions(report: &pb::ReportCostsResponse) -> Markup {
+    html! {
+        @if let Some(unrecorded) = &report.groups_unrecorded {
+            p.muted {
+                "Calls whose groups were not recorded are not included. They cost "
+                (total_text(&unrecorded.cost, unrecorded.unpriced_calls)) " in all."
+            }
+        }
+        (expiry_note(report.expired_before_ms))
+    }
+}
+
+/// Says that sums lack records that have expired, if they do.
 pub(super) fn expiry_note(expired_before_ms: u64) -> Markup {
     html! {
         @if expired_before_ms > 0 {

@@ -30,7 +30,7 @@ fn file_name(ctx: &Context, scope: &Scope, content: &str) -> String {
     format!("{}-{content}-{}.csv", ctx.tenant, ctx.calendar.days(scope.period.range).join("_"))
 }
 
-/// The rows add up to the total. The cost of a group without any price is empty.
+/// The rows add up to the total, except by group. The cost of a group without any price is empty.
 pub(super) async fn breakdown(ctx: &Context) -> Outcome {
     let scope = Scope::of_request(ctx)?;
     let by = dimension(ctx, &scope);
@@ -42,7 +42,7 @@ pub(super) async fn breakdown(ctx: &Context) -> Outcome {
             By::Month => ctx.calendar.format(group.key.parse().unwrap_or_default(), "%Y-%m"),
             _ => group.key.clone(),
         };
-        (key, by.value_text(ctx, &group.key, &names), group)
+        (key, by.value_text(ctx, report.group_names.get(&group.key).unwrap_or(&group.key), &names), group)
     });
     let rest = report.rest.iter().map(|rest| (String::new(), "All others".to_owned(), rest));
     let bases = Shares::COLUMNS.map(|(_, cost, _)| cost).join(",");

@@ -1,6 +1,7 @@
 //! The dimensions by which costs are grouped and filtered: their names in URLs, and their texts.
 
 use only1mcp_dashboards::heading;
+use only1mcp_domain::groups::CallGroups;
 use only1mcp_domain::model::is_tag_key;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
@@ -10,7 +11,7 @@ use crate::context::Context;
 use crate::names::Names;
 
 /// All but tags, with the name and the label of each.
-pub(super) const NAMED: [(By, &str, &str); 17] = [
+pub(super) const NAMED: [(By, &str, &str); 18] = [
     (By::Upstream, "upstream", "Upstream"),
     (By::Tool, "tool", "Tool"),
     (By::Principal, "principal", "Person"),
@@ -18,6 +19,7 @@ pub(super) const NAMED: [(By, &str, &str); 17] = [
     (By::Session, "session", "Agent session"),
     (By::Run, "run", "Run"),
     (By::RunChain, "run_chain", "Run chain"),
+    (By::Group, "group", "Group"),
     (By::Team, "team", "Team"),
     (By::CostCenter, "cost_center", "Cost center"),
     (By::Project, "project", "Project"),
@@ -81,7 +83,7 @@ impl Dimension {
     pub(super) fn finer(&self) -> &'static [By] {
         match self.by {
             By::CostCenter => &[By::Team, By::Principal, By::Tool],
-            By::Team | By::Project => &[By::Principal, By::Tool],
+            By::Group | By::Team | By::Project => &[By::Principal, By::Tool],
             By::Session => &[By::Tool],
             By::Run => &[By::RunChain, By::Tool, By::Principal],
             By::Provider => &[By::Model, By::Tool, By::Principal],
@@ -109,6 +111,7 @@ impl Dimension {
                 let (person, id) = key.rsplit_once('/').unwrap_or(("", key));
                 visible(&format!("{} · {id}", names.text(person)))
             }
+            By::Group if key == CallGroups::UNRECORDED => format!("({})", CallGroups::UNRECORDED_LABEL),
             By::Kind | By::Basis | By::RequestType => heading(key),
             _ => visible(key),
         }

@@ -11,6 +11,7 @@ mod records;
 mod repair;
 mod scope;
 
+pub(super) use controls::omissions;
 pub(super) use dimension::Dimension;
 use only1mcp_proto::admin::costs_methods::{EXPORT_COSTS, LIST_COST_RECORDS, REPAIR_COSTS, REPORT_COSTS};
 pub(super) use period::Period;

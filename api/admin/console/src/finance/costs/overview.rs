@@ -12,7 +12,7 @@ use pb::CostDimension as By;
 
 use super::breakdown::{self, GROUPS_MAX, change_text};
 use super::chart;
-use super::controls::{controls, expiry_note, invalid_period, page};
+use super::controls::{controls, invalid_period, omissions, page};
 use super::dimension::{Dimension, NAMED};
 use super::period::{Period, month_of};
 use super::scope::{Scope, report};
@@ -96,7 +96,7 @@ async fn content(ctx: &Context, scope: &Scope, by: &Dimension) -> Result<Markup,
     };
     let is_comparable = grouped.expired_before_ms == 0;
     let figures = figures(ctx, scope, &total, previous.filter(|_| is_comparable), forecast);
-    Ok(html! { (stats(figures)) (details) (expiry_note(over_time.expired_before_ms)) })
+    Ok(html! { (stats(figures)) (details) (omissions(&over_time)) })
 }
 
 /// Returns the forecast, if the scope is the current month.

@@ -9,7 +9,7 @@ use only1mcp_domain::price::Meter;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
-use super::controls::{controls, expiry_note, invalid_period, page};
+use super::controls::{controls, invalid_period, omissions, page};
 use super::overview::no_costs;
 use super::period::Period;
 use super::scope::{Scope, report};
@@ -62,11 +62,11 @@ async fn list(ctx: &Context, scope: &Scope) -> Result<pb::ListCostRecordsRespons
 async fn content(ctx: &Context, scope: &Scope) -> Result<Markup, ConsoleError> {
     let sums = scope.request(ctx, &pb::CostDimension::Unspecified.into(), 1);
     let (sums, listed) = try_join(report(ctx, sums), list(ctx, scope)).await?;
-    let total = sums.total.unwrap_or_default();
+    let total = sums.total.clone().unwrap_or_default();
     let exact = |usd: &str| MoneyColumn::exact([usd]).text(usd);
     let (count, unpriced) = (format::quantity(total.records, "record", "records"), total.unpriced_calls);
     let title = match (is_unpriced_only(ctx), total.records) {
-        (_, 0) => return Ok(html! { (panel(no_costs(ctx, scope))) (expiry_note(sums.expired_before_ms)) }),
+        (_, 0) => return Ok(html! { (panel(no_costs(ctx, scope))) (omissions(&sums)) }),
         (true, _) if unpriced == 0 => {
             let text = "All usage in this selection had a price.";
             return Ok(html! { (panel(Empty::new(icons::LuCircleCheck, "No unpriced calls", text))) });
@@ -95,7 +95,7 @@ async fn content(ctx: &Context, scope: &Scope) -> Result<Markup, ConsoleError> {
                 .note(&note)
                 .next(&listed.next_page_token),
         );
-    Ok(html! { (card) (expiry_note(sums.expired_before_ms)) })
+    Ok(html! { (card) (omissions(&sums)) })
 }
 
 /// Returns the record of the call that a record is about.

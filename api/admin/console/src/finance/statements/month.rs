@@ -177,6 +177,7 @@ fn table(ctx: &Context, month: Month, scope: &Scope, statements: &[Statement], i
                 a href=(part.report_url(ctx, None)) { bdi { (name) } }
                 span.subtext {
                     a href=(part.report_url(ctx, Some(By::Principal.into()))) { "By person" } " · "
+                    a href=(part.report_url(ctx, Some(By::Group.into()))) { "By group" } " · "
                     a href=(part.report_url(ctx, Some(By::Session.into()))) { "By session" }
                 }
             },
