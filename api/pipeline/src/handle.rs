@@ -7,7 +7,7 @@ use only1mcp_domain::model::{InspectionRule, Mask, Place};
 use tokio::time::timeout;
 
 use crate::held::{Held, Interim};
-use crate::ports::{AdmittedCall, Refused, Remainder};
+use crate::ports::{AdmittedCall, Refused, Remainder, ReportedUsage};
 use crate::{CallInspection, InterimFormat, Pipeline};
 
 /// The checks that apply to an admitted call. It can neither send nor complete the call. Cheap to clone.
@@ -23,6 +23,11 @@ impl CallHandle {
 
     pub fn remainder(&self) -> Option<Remainder> {
         self.port.remainder()
+    }
+
+    /// See [`AdmittedCall::checkpoint`].
+    pub fn checkpoint(&self, used: &ReportedUsage) {
+        self.port.checkpoint(used);
     }
 
     pub fn masks(&self) -> &[Arc<Mask>] {

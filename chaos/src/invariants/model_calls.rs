@@ -11,7 +11,7 @@ use only1mcp_domain::ids::NodeId;
 use serde_json::{Value, json};
 
 use super::Final;
-use crate::models::log::{Bill, ModelLog};
+use crate::models::log::{Bill, ModelLog, Tokens};
 use crate::models::records::{BACKUP, item};
 use crate::node::SYNC_MS_MAX;
 use crate::oracle::Oracle;
@@ -20,6 +20,11 @@ use crate::shared::{Shared, locked};
 
 /// The least share of the budget that pays for real usage, apart from what crashes cost.
 const USED_PERCENT_MIN: i128 = 95;
+
+/// How old a call's last durable checkpoint can be: the longest interval, a pause between writes, and the write.
+const CHECKPOINT_AGE_MS_MAX: u64 = 600 + SYNC_MS_MAX;
+/// What a crash can charge for a request's other fields, or for one that was not sent yet. Units: pico-USD.
+const ESTIMATED_INPUT_MAX: i128 = 2_000_000_000;
 
 /// An admitted call of a model.
 struct Call<'a> {
@@ -50,7 +55,7 @@ pub(crate) fn check(shared: &Shared, end: &Final, costs: &[CostRecord], oracle: 
     shared.check("P3 provider requests", check_recorded(&calls, &log));
     shared.check("P2 model answers", check_sealed(&calls, end, &log));
     shared.check("P4 model calls", check_revoked(&log));
-    shared.check("P1 model charges", calls.iter().try_for_each(|call| check_charge(call, oracle)));
+    shared.check("P1 model charges", calls.iter().try_for_each(|call| check_charge(call, &log, oracle)));
 
     let billed: i128 = log.bills.iter().map(Bill::amount).sum();
     let models: i128 = calls.iter().map(Call::charged).sum();
@@ -61,10 +66,12 @@ pub(crate) fn check(shared: &Shared, end: &Final, costs: &[CostRecord], oracle: 
     // A node whose journal is torn forfeits its allowance.
     let forfeited: i128 = costs.iter().filter(|record| record.call.is_none()).map(charged).sum();
     let crashed = calls.iter().filter(|call| call.outcome == "unknown");
-    let unused_holds: i128 = crashed.map(|call| call.charged() - call.billed()).sum();
-    if billed + tools > log.limit {
+    let errors = crashed.map(|call| call.charged() - call.billed());
+    let overcharged: i128 = errors.clone().filter(|error| *error > 0).sum();
+    let undercharged: i128 = errors.filter(|error| *error < 0).map(i128::abs).sum();
+    if billed + tools > log.limit + undercharged {
         shared.violated("P1 provider's bill", totals);
-    } else if (billed + tools) * 100 < (log.limit - forfeited - unused_holds) * USED_PERCENT_MIN || tools == 0
+    } else if (billed + tools) * 100 < (log.limit - forfeited - overcharged) * USED_PERCENT_MIN || tools == 0
     {
         shared.violated("P1 liveness", totals);
     }
@@ -142,7 +149,7 @@ fn check_revoked(log: &ModelLog) -> Result<(), String> {
         let is_late = |bill: &Bill| bill.request == *id && bill.arrived.ms > bound_ms + SYNC_MS_MAX;
         let problem = if sent.at_ms > revoked_ms && sent.answered.is_some() {
             "began later and was answered"
-        } else if sent.last_text_ms > Some(bound_ms) {
+        } else if sent.texts.last().is_some_and(|(ms, _)| *ms > bound_ms) {
             "received text beyond the bound"
         } else if log.bills.iter().any(is_late) {
             "reached a provider beyond the bound"
@@ -154,8 +161,18 @@ fn check_revoked(log: &ModelLog) -> Result<(), String> {
     Ok(())
 }
 
-/// A call is charged its bill. If its usage was lost, it is marked and charged no less. Its hold covers both.
-fn check_charge(call: &Call<'_>, oracle: &mut Oracle) -> Result<(), String> {
+/// Returns the price of the text that the agent had received in time for a checkpoint.
+fn received_early(call: &Call<'_>, log: &ModelLog) -> Option<i128> {
+    let (bill, texts) = (*call.bills.first()?, &log.requests.get(&call.admission.request_id)?.texts);
+    let last_ms = texts.last()?.0;
+    let output =
+        texts.iter().filter(|(ms, _)| ms + CHECKPOINT_AGE_MS_MAX <= last_ms).map(|(_, tokens)| tokens).sum();
+    Some(Bill { tokens: Tokens { output, ..Tokens::default() }, ..bill.clone() }.amount())
+}
+
+/// A call is charged its bill. If its usage was lost, it is marked and charged no less, or after a crash within a factor
+/// of two of what its node had seen. Its hold covers all of these.
+fn check_charge(call: &Call<'_>, log: &ModelLog, oracle: &mut Oracle) -> Result<(), String> {
     let Call { admission, outcome, costs, .. } = call;
     let name = format!("{} at {} ({outcome})", admission.request_id, admission.resource.id);
     let billed = call.billed();
@@ -166,6 +183,10 @@ fn check_charge(call: &Call<'_>, oracle: &mut Oracle) -> Result<(), String> {
     };
     let (basis, held) = (cost.basis(), cost.held.0);
     let (is_right, kind) = match (basis, *outcome) {
+        (CostBasis::Estimated | CostBasis::Reported, "unknown") => {
+            let least = received_early(call, log).unwrap_or(0) / 2;
+            ((least..=2 * billed + ESTIMATED_INPUT_MAX).contains(&amount), "crashed call estimated")
+        }
         (CostBasis::Estimated, "cancelled") => (amount >= billed, "abandoned call estimated"),
         (CostBasis::Reported, "withheld") => (amount == billed, "withheld answer charged exactly"),
         (CostBasis::Reported, _) => (amount == billed, "usage reported"),

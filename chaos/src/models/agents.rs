@@ -156,7 +156,8 @@ impl Agent {
             let chunk = chunk.ok()?;
             let chunk = String::from_utf8_lossy(&chunk);
             if chunk.contains(TOKEN) {
-                locked(&shared.models).requests.get_mut(id)?.last_text_ms = Some(shared.time.ms());
+                let text = (shared.time.ms(), chunk.matches(TOKEN).count() as u64);
+                locked(&shared.models).requests.get_mut(id)?.texts.push(text);
             }
             if chunk.contains(Reason::RevokedInFlight.code()) {
                 end = "stream revoked";

@@ -63,7 +63,8 @@ pub struct Sent {
     pub at_ms: u64,
     /// When the head of a successful response arrived, and its receipt.
     pub answered: Option<(Moment, serde_json::Value)>,
-    pub last_text_ms: Option<u64>,
+    /// When text arrived, and how many tokens.
+    pub texts: Vec<(u64, u64)>,
 }
 
 #[derive(Debug, Default)]

@@ -11,7 +11,8 @@ use only1mcp_domain::price::{Meter, Metering};
 use only1mcp_models::ports::{Freshness, ModelDirectory};
 use only1mcp_pipeline::CallInspection;
 use only1mcp_pipeline::ports::{
-    Admission, AdmittedCall, CallCompletion, CallRequest, CallerInfo, HeldLimits, Receipt, Refused, Route,
+    Admission, AdmittedCall, CallCompletion, CallRequest, CallerInfo, HeldLimits, Receipt, Refused,
+    ReportedUsage, Route,
 };
 use only1mcp_ports::GatewayPort;
 
@@ -130,6 +131,10 @@ impl AdmittedCall for MutatedCall {
         } else {
             self.inner.held_limits()
         }
+    }
+
+    fn checkpoint(&self, used: &ReportedUsage) {
+        self.inner.checkpoint(used);
     }
 
     fn masks(&self) -> &[Arc<Mask>] {

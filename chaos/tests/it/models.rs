@@ -24,8 +24,8 @@ fn extended_model_calls_keep_the_promises_under_crashes_and_in_other_seal_modes(
         &[
             "budget short during a partition",
             "crash while cut off",
+            "crashed call estimated",
             "follower cut off",
-            "hold charged",
             "leader cut off",
             "output limit lowered",
             "stream failed",

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use only1mcp_cluster::{HeldLimits, Receipt, Refused, Remainder, ReportedUsage};
-use only1mcp_domain::activity::{Admission, CallOutcome, Completion, Record};
+use only1mcp_domain::activity::{Admission, CallOutcome, Completion, ItemKind, Record};
 use only1mcp_domain::audit::{DigestKey, Digested};
 use only1mcp_domain::data_access::{DataAccess, SubjectFinder};
 use only1mcp_domain::decide::Reason;
@@ -19,8 +19,10 @@ use tokio::time::{Duration, Instant, timeout};
 
 use crate::allowance::Held;
 use crate::batcher::{Progress, ProgressReceiver};
+use crate::checkpoints::is_outdated;
 use crate::enforcer::Enforcer;
 use crate::estimates::exhausts_limit;
+use crate::recover::unknown_end;
 use crate::subjects::ReturnedSubjects;
 use crate::truncate::truncate;
 
@@ -42,6 +44,8 @@ pub struct Admitted {
     digest_key: Option<DigestKey>,
     taken_out: OnceLock<Vec<(String, u64)>>,
     findings: OnceLock<Vec<Finding>>,
+    /// The usage in its latest checkpoint.
+    checkpoint: Mutex<Option<Box<ReportedUsage>>>,
     progress: ProgressReceiver,
     started: Instant,
     completed: AtomicBool,
@@ -61,6 +65,9 @@ impl Admitted {
         progress: ProgressReceiver,
     ) -> Self {
         held.keep_until_completion();
+        if admission.kind == ItemKind::Model {
+            enforcer.running_holds.add(&admission.holds);
+        }
         let metering = held.plan.priced.metering.clone();
         let held = Mutex::new(held);
         Self {
@@ -74,6 +81,7 @@ impl Admitted {
             digest_key,
             taken_out: OnceLock::new(),
             findings: OnceLock::new(),
+            checkpoint: Mutex::default(),
             progress,
             started: Instant::now(),
             completed: AtomicBool::new(false),
@@ -218,6 +226,22 @@ impl Admitted {
         }
     }
 
+    /// Records what a request to a model has used so far. That is charged if the node crashes. It never waits.
+    pub fn checkpoint(&self, used: &ReportedUsage) {
+        let mut last = self.checkpoint.lock();
+        let is_current = last.as_ref().is_some_and(|last| {
+            (last.estimated, &last.service) == (used.estimated, &used.service)
+                && !is_outdated(&last.amounts, &used.amounts)
+        });
+        if is_current || self.completed.load(Ordering::Acquire) {
+            return;
+        }
+        let (charges, cost) = self.held.lock().charge_so_far(&self.admission, used);
+        let end = unknown_end(&self.admission, charges, cost, self.enforcer.now());
+        self.enforcer.checkpoints.put(self.call(), Record::Completion(end));
+        *last = Some(Box::new(used.clone()));
+    }
+
     /// Records the end of a call whose usage is unknown. See [`Admitted::settle`].
     pub async fn complete(
         &self,
@@ -274,6 +298,12 @@ impl Admitted {
         result_bytes: u64,
         used: &ReportedUsage,
     ) -> Record {
+        if self.admission.kind == ItemKind::Model {
+            self.enforcer.running_holds.remove(&self.admission.holds);
+        }
+        if self.checkpoint.lock().is_some() {
+            self.enforcer.checkpoints.remove(self.call());
+        }
         let mut held = self.held.lock();
         held.plan.settle_model(&self.enforcer, &self.admission, used);
         let (charges, cost) = held.charge(&self.admission, used);
@@ -319,7 +349,7 @@ impl Drop for Admitted {
     fn drop(&mut self) {
         if !self.completed.swap(true, Ordering::AcqRel) {
             let used = if self.handed_out.load(Ordering::Relaxed) {
-                ReportedUsage::default()
+                self.checkpoint.get_mut().as_deref().cloned().unwrap_or_default()
             } else {
                 ReportedUsage::nothing()
             };

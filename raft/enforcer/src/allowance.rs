@@ -19,7 +19,7 @@ use crate::call::{CallToAdmit, NotAdmitted};
 use crate::enforcer::Enforcer;
 use crate::local_allowances::{LocalAllowances, Need, QueueGuard, Shortage};
 use crate::needs::{Plan, Terms};
-use crate::priced::Touched;
+use crate::priced::{Priced, Touched};
 
 /// The longest that a call waits for allowances that are lent to other nodes.
 pub(crate) const WAIT_MAX: Duration = Duration::from_secs(5);
@@ -45,22 +45,20 @@ impl Held {
         self.charged = true;
         let Plan { priced, touched, counting, .. } = &mut self.plan;
         let estimated = counting.as_mut().and_then(|counting| counting.settle(used, priced.quote.as_deref()));
-        let adjusted = estimated.or_else(|| priced.settle_request(&admission.tenant, used));
-        let used = adjusted.as_ref().unwrap_or(used);
-        let mut charges = priced.taken(&used.amounts).charges(touched);
-        if priced.request.is_some() && !used.amounts.iter().any(|(meter, _)| meter.is_input()) {
-            // A rate limit may have held less than the bounds, and unknown usage is not an overrun.
-            let on_tokens = |one: &&Touched| one.measure == Measure::Tokens;
-            for charge in &mut charges {
-                if touched.iter().filter(on_tokens).any(|one| one.hold.account == charge.account) {
-                    charge.amount -= std::mem::take(&mut charge.beyond);
-                }
-            }
-        }
+        let (mut charges, cost) = settle(priced, touched, admission, estimated.as_ref().unwrap_or(used));
         if let Some(counting) = counting {
             charges.extend(counting.take_charges());
         }
-        (charges, priced.cost(admission, used))
+        (charges, cost)
+    }
+
+    /// Returns what [`Held::charge`] would for a request to a model, which goes on running.
+    pub(crate) fn charge_so_far(
+        &self,
+        admission: &Admission,
+        used: &ReportedUsage,
+    ) -> (Vec<Charge>, Option<Box<Cost>>) {
+        settle(&mut self.plan.priced.clone(), &self.plan.touched, admission, used)
     }
 
     pub(crate) fn tokens(&self) -> Option<TokenEstimate> {
@@ -84,6 +82,27 @@ impl Held {
     pub(crate) fn keep_until_completion(&mut self) {
         self.charged = true;
     }
+}
+
+fn settle(
+    priced: &mut Priced,
+    touched: &[Touched],
+    admission: &Admission,
+    used: &ReportedUsage,
+) -> (Vec<Charge>, Option<Box<Cost>>) {
+    let adjusted = priced.settle_request(&admission.tenant, used);
+    let used = adjusted.as_ref().unwrap_or(used);
+    let mut charges = priced.taken(&used.amounts).charges(touched);
+    if priced.request.is_some() && !used.amounts.iter().any(|(meter, _)| meter.is_input()) {
+        // A rate limit may have held less than the bounds, and unknown usage is not an overrun.
+        let on_tokens = |one: &&Touched| one.measure == Measure::Tokens;
+        for charge in &mut charges {
+            if touched.iter().filter(on_tokens).any(|one| one.hold.account == charge.account) {
+                charge.amount -= std::mem::take(&mut charge.beyond);
+            }
+        }
+    }
+    (charges, priced.cost(admission, used))
 }
 
 impl Drop for Held {

@@ -25,7 +25,7 @@ pub(crate) struct CallToAdmit<'a> {
     pub(crate) argument_digest: Digest,
     pub(crate) estimated: Option<Estimated>,
     pub(crate) model: Option<&'a ModelDemand>,
-    pub(crate) crowding: Option<&'a Crowding>,
+    pub(crate) crowding: Option<&'a Crowding<'a>>,
 }
 
 impl CallToAdmit<'_> {
@@ -82,10 +82,7 @@ impl From<Shortage> for NotAdmitted {
 impl From<QuoteError> for NotAdmitted {
     fn from(fault: QuoteError) -> Self {
         let reason = match fault {
-            QuoteError::NoPrice { .. }
-            | QuoteError::NoRate { .. }
-            | QuoteError::NoVariant
-            | QuoteError::AmbiguousMetering => Reason::NoPrice,
+            QuoteError::NoPrice { .. } | QuoteError::NoRate { .. } | QuoteError::AmbiguousMetering => Reason::NoPrice,
             QuoteError::NoBound { .. } => Reason::NoBound,
         };
         Self { detail: Some(fault.to_string()), ..reason.into() }

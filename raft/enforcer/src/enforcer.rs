@@ -20,6 +20,7 @@ use crate::approvals::CallApprovals;
 use crate::audit_reads::AuditReads;
 use crate::batcher::Intake;
 use crate::call::{CallToAdmit, NotAdmitted};
+use crate::checkpoints::Checkpoints;
 use crate::declared::DeclaredCall;
 use crate::delivered_tokens::PendingTokens;
 use crate::estimates::Estimated;
@@ -28,6 +29,7 @@ use crate::judge::Evaluator;
 use crate::key_use::UsedThisMinute;
 use crate::local_allowances::LocalAllowances;
 use crate::metrics::Metrics;
+use crate::model_calls::RunningHolds;
 use crate::pace::Paces;
 use crate::ports::Parts;
 use crate::refusals::RefusalAggregator;
@@ -54,6 +56,8 @@ pub struct Enforcer {
     pub(crate) parts: Parts,
     pub(crate) intake: Intake,
     pub(crate) local_allowances: Arc<LocalAllowances>,
+    pub(crate) running_holds: RunningHolds,
+    pub(crate) checkpoints: Arc<Checkpoints>,
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) fold: RefusalAggregator,
     pub(crate) audit_reads: AuditReads,
@@ -83,6 +87,8 @@ impl Enforcer {
             parts,
             intake,
             local_allowances,
+            running_holds: RunningHolds::default(),
+            checkpoints: Arc::default(),
             metrics,
             fold: RefusalAggregator::default(),
             audit_reads: AuditReads::default(),

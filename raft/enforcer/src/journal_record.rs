@@ -3,6 +3,9 @@
 //! `1 | incarnation u64 | sequence u64 | records` is a batch; `2 | incarnation u64 | (length u32 | records)*` is a
 //! recovery, its batches numbered from 1. Numbers are big-endian; records are `only1mcp_proto::codec` bytes. Framing
 //! and checksums are the storage's.
+//!
+//! `1 | incarnation u64 | 0 u64 | 0x12 | length varint of 5 bytes | records` holds checkpoints. Release 0.36 reads that as
+//! an empty batch with an unknown protobuf field, so a node can be rolled back.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use only1mcp_domain::ids::{Digest, Incarnation};
@@ -30,10 +33,16 @@ pub(crate) enum JournalRecord {
         incarnation: Incarnation,
         batches: Vec<Bytes>,
     },
+    /// The completions that running calls get after a crash.
+    Checkpoints {
+        incarnation: Incarnation,
+        records: Bytes,
+    },
 }
 
 const BATCH: u8 = 1;
 const RECOVERY: u8 = 2;
+const UNKNOWN_FIELD: u8 = 0x12;
 
 impl JournalRecord {
     pub(crate) fn encode(&self) -> Bytes {
@@ -44,6 +53,15 @@ impl JournalRecord {
                 out.put_u64(batch.incarnation.0);
                 out.put_u64(batch.sequence);
                 out.put_slice(&batch.records);
+            }
+            Self::Checkpoints { incarnation, records } => {
+                out.put_u8(BATCH);
+                out.put_u64(incarnation.0);
+                out.put_u64(0);
+                out.put_u8(UNKNOWN_FIELD);
+                out.extend([0, 7, 14, 21].map(|shift| (records.len() >> shift).to_le_bytes()[0] | 0x80));
+                out.put_u8(0);
+                out.put_slice(records);
             }
             Self::Recovery { incarnation, batches } => {
                 out.put_u8(RECOVERY);
@@ -63,10 +81,10 @@ impl JournalRecord {
         let kind = take_u8(&mut bytes)?;
         let incarnation = Incarnation(take_u64(&mut bytes)?);
         match kind {
-            BATCH => {
-                let sequence = take_u64(&mut bytes)?;
-                Some(Self::Batch(NumberedBatch { incarnation, sequence, records: bytes }))
-            }
+            BATCH => match take_u64(&mut bytes)? {
+                0 => take::<6>(&mut bytes).map(|_| Self::Checkpoints { incarnation, records: bytes }),
+                sequence => Some(Self::Batch(NumberedBatch { incarnation, sequence, records: bytes })),
+            },
             RECOVERY => {
                 let mut batches = Vec::new();
                 while !bytes.is_empty() {
@@ -116,7 +134,11 @@ mod tests {
             incarnation: Incarnation(8),
             batches: vec![Bytes::from_static(b"x"), Bytes::new()],
         };
-        for record in [batch, recovery] {
+        let checkpoints =
+            JournalRecord::Checkpoints { incarnation: Incarnation(8), records: vec![10; 70_000].into() };
+        // What release 0.36 takes for the records of a batch.
+        assert_eq!(only1mcp_proto::codec::decode_records(&checkpoints.encode().slice(17..)).unwrap(), []);
+        for record in [batch, recovery, checkpoints] {
             let bytes = record.encode();
             assert_eq!(JournalRecord::decode(bytes.clone()), Some(record));
             assert_eq!(JournalRecord::decode(bytes.slice(..8)), None);

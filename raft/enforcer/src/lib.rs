@@ -15,6 +15,7 @@ mod batcher;
 #[doc(hidden)]
 pub mod bench;
 mod call;
+mod checkpoints;
 mod declared;
 mod deliver;
 mod delivered_tokens;

@@ -57,7 +57,7 @@ pub(crate) struct TagSources<'a> {
 }
 
 /// The price of one call, and how its usage is measured.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Priced {
     pub(crate) metering: Option<Arc<Metering>>,
     /// `None` if the call is free whatever it uses, and needs no cost record.
@@ -313,6 +313,8 @@ pub(crate) fn cost_bytes(cost: &Cost) -> usize {
         + cost.model.len()
         + cost.model_answered.len()
         + cost.agent_session.len()
+        + (cost.parts.provider_tools.len() + cost.parts.iterations.len()) * LINE_BYTES
+        + only1mcp_domain::groups::CallGroups::text(cost.groups.as_ref()).len()
         + (7 + cost.budget_models.len() + cost.runs.len()) * NAME_BYTES_MAX;
     (cost.lines.len() + cost.discounts.len() + 1) * LINE_BYTES + names + tags_bytes(&cost.tags)
 }

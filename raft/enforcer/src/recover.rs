@@ -1,6 +1,6 @@
 //! Recovers the journal when the node starts. Batches that earlier incarnations did not get applied are numbered again
 //! under a new incarnation, and journaled in one record before anything is sent. Calls found open, in the journal or
-//! in the state, are closed as `Unknown`.
+//! in the state, are closed as `Unknown`, by their last checkpoint if they have one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use only1mcp_domain::decide::upstream_in;
 use only1mcp_domain::ids::{CallId, Digest, Incarnation};
 use only1mcp_domain::ledger::{Charge, limit_of_account};
 use only1mcp_domain::model::PeriodKind;
-use only1mcp_domain::price::{Amounts, PriceBook, QuoteRequest};
+use only1mcp_domain::price::{Amounts, Meter, PriceBook, Quote, QuoteRequest};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_domain::{State, limits};
 use only1mcp_proto::codec::{decode_records, encode_records};
@@ -23,12 +23,12 @@ use tokio::sync::oneshot;
 use crate::batcher::{approximate_bytes, is_only_member};
 use crate::incarnation;
 use crate::journal_record::{JournalRecord, NumberedBatch};
-use crate::model_calls::{is_output, price_names};
+use crate::model_calls::price_names;
 use crate::ports::{JournalPort, Parts};
 use crate::priced::UTC;
 
-/// The clock may have been corrected during a restart.
-const CLOCK_ERROR_SECONDS: u64 = 4;
+/// A prompt with a higher bound is mostly cached, or the bound covers what the provider may add.
+const UNCACHED_TOKENS_TYPICAL: u64 = 32_768;
 
 /// The batches that a start passes to the batcher: journaled, numbered from 1, not sent yet.
 #[derive(Debug)]
@@ -53,7 +53,7 @@ pub(crate) async fn recover(parts: &Parts) -> Result<Recovered, String> {
     #[cfg(feature = "mutants")]
     let complete = complete || crate::mutants::refunds();
     let (mut last, own) = (contents.notices(&state, parts), parts.clone());
-    let mut batches = background.run(move || contents.unposted(&state, &own)).await?;
+    let mut batches = background.run(move || contents.unposted(&state, &own, complete)).await?;
     // Last, after all records of spending. INVARIANT: P1
     last.push(Record::Restarted { complete });
     batches.push((encode_records(&last).into(), last));
@@ -61,18 +61,19 @@ pub(crate) async fn recover(parts: &Parts) -> Result<Recovered, String> {
         incarnation,
         batches: batches.iter().map(|(bytes, _)| bytes.clone()).collect(),
     };
+    let position = append_synced(&*parts.journal, &record).await?;
+    Ok(Recovered { incarnation, position, batches })
+}
+
+/// Appends a record, and returns its position once it is on disk.
+pub(crate) async fn append_synced(journal: &dyn JournalPort, record: &JournalRecord) -> Result<u64, String> {
     let (sender, receiver) = oneshot::channel();
-    let position = parts
-        .journal
-        .append(
-            record.encode(),
-            Box::new(move |ok| {
-                let _ = sender.send(ok);
-            }),
-        )
-        .ok_or("the journal takes no records")?;
+    let flushed = Box::new(move |ok| {
+        let _ = sender.send(ok);
+    });
+    let position = journal.append(record.encode(), flushed).ok_or("the journal takes no records")?;
     match receiver.await {
-        Ok(true) => Ok(Recovered { incarnation, position, batches }),
+        Ok(true) => Ok(position),
         _ => Err("the journal could not be written".to_owned()),
     }
 }
@@ -98,7 +99,7 @@ pub(crate) fn charges_of(holds: &[Hold], counts: &[Hold]) -> Vec<Charge> {
 }
 
 /// Splits records into batches within the bounds of a batch, in records and bytes.
-fn split_into_batches(records: Vec<Record>) -> Vec<Vec<Record>> {
+pub(crate) fn split_into_batches(records: Vec<Record>) -> Vec<Vec<Record>> {
     let mut batches: Vec<Vec<Record>> = Vec::new();
     let mut bytes = 0;
     for record in records {
@@ -120,17 +121,45 @@ fn split_into_batches(records: Vec<Record>) -> Vec<Vec<Record>> {
     batches
 }
 
-/// Returns the charges and the cost record of a call whose end is unknown: the most that it could have cost by `now`.
+/// Returns the completion of a call during which its node has stopped.
+pub(crate) fn unknown_end(
+    admission: &Admission,
+    charges: Vec<Charge>,
+    cost: Option<Box<Cost>>,
+    observed_at: TimestampMs,
+) -> Completion {
+    Completion {
+        call: admission.call,
+        tenant: admission.tenant.clone(),
+        outcome: CallOutcome::Unknown,
+        result_digest: Digest::default(),
+        result_bytes: 0,
+        duration_ms: 0,
+        observed_at,
+        charges,
+        cost,
+        taken_out: Vec::new(),
+        tokens: None,
+        findings: Vec::new(),
+        data: admission.rules.data.as_ref().map(|data| Box::new(data.without_subjects())),
+        model: None,
+    }
+}
+
+/// Returns the charges and the cost record of a call without a checkpoint. That is its hold, unless it is a model call
+/// and `has_all_checkpoints` shows that it had just begun.
 fn settle_unknown(
     state: &State,
     parts: &Parts,
     admission: &Admission,
-    now: TimestampMs,
+    has_all_checkpoints: bool,
 ) -> (Vec<Charge>, Option<Box<Cost>>) {
-    let (mut charges, generated) =
-        (charges_of(&admission.holds, &admission.counts), output_by(admission, now));
-    let cost = cost_of_unknown(state, parts, admission, &generated.unwrap_or_default());
-    if let Some(cost) = cost.as_ref().filter(|_| generated.is_some()) {
+    let mut charges = charges_of(&admission.holds, &admission.counts);
+    let has_just_begun = has_all_checkpoints && admission.kind == ItemKind::Model;
+    let used = admission.quote.as_deref().filter(|_| has_just_begun).map(input_alone);
+    let mut cost = cost_of_unknown(state, parts, admission, &used.unwrap_or_default());
+    if let Some(cost) = cost.as_mut().filter(|_| has_just_begun) {
+        cost.estimated = true;
         for charge in &mut charges {
             let most = limit_of_account(state, &charge.account).map(|limit| cost.counted_as(limit.measure));
             charge.amount = most.map_or(charge.amount, |most| most.min(charge.amount));
@@ -139,14 +168,14 @@ fn settle_unknown(
     (charges, cost)
 }
 
-/// Returns the most output that a model can have generated by `now`, if that is less than was held.
-fn output_by(admission: &Admission, now: TimestampMs) -> Option<Amounts> {
-    let quote = admission.quote.as_ref().filter(|_| admission.kind == ItemKind::Model)?;
-    let line = quote.lines.iter().find(|line| is_output(line.meter))?;
-    let seconds =
-        now.0.checked_sub(admission.observed_at.0)?.div_ceil(1_000).saturating_add(CLOCK_ERROR_SECONDS);
-    let tokens = seconds.saturating_mul(limits::OUTPUT_TOKENS_PER_SECOND_MAX);
-    (tokens < line.bound?).then(|| Amounts::default().with(line.meter, tokens))
+/// Estimates the usage of a request without output. The bound of its input counts bytes.
+fn input_alone(quote: &Quote) -> Amounts {
+    let units = |meter: Meter, bound: u64| match meter {
+        Meter::Call => bound,
+        _ if meter.is_input() => (bound / limits::CONTEXT_BYTES_PER_TOKEN).min(UNCACHED_TOKENS_TYPICAL),
+        _ => 0,
+    };
+    quote.bounds().iter().fold(Amounts::default(), |all, (meter, bound)| all.with(meter, units(meter, bound)))
 }
 
 /// Returns the cost record of a call that is charged what it held, except for `used`.
@@ -167,6 +196,10 @@ fn cost_of_unknown(state: &State, parts: &Parts, admission: &Admission, used: &A
         let upstream = upstream_in(state, &admission.tenant, &admission.upstream);
         let (provider, model) = price_names(upstream, &admission.item);
         (cost.provider, cost.model) = (provider.to_owned(), model.to_owned());
+        upstream
+            .and_then(|found| found.model_geography())
+            .unwrap_or_default()
+            .clone_into(&mut cost.service.geography);
         return Some(cost);
     }
     // The quote is that of the dearest declared model.
@@ -191,6 +224,8 @@ fn cost_of_unknown(state: &State, parts: &Parts, admission: &Admission, used: &A
 struct JournalContents {
     incarnation: Option<Incarnation>,
     batches: BTreeMap<u64, Bytes>,
+    /// Oldest first.
+    checkpoints: Vec<Bytes>,
 }
 
 impl JournalContents {
@@ -200,15 +235,16 @@ impl JournalContents {
             match JournalRecord::decode(bytes.clone()) {
                 Some(JournalRecord::Recovery { incarnation, batches }) => {
                     let batches = (1..).zip(batches).collect();
-                    contents = Self { incarnation: Some(incarnation), batches };
+                    contents = Self { incarnation: Some(incarnation), batches, checkpoints: Vec::new() };
                 }
                 Some(JournalRecord::Batch(NumberedBatch { incarnation, sequence, records })) => {
                     if contents.incarnation.is_none_or(|known| known != incarnation) {
                         // This happens only in a journal whose older part was discarded.
-                        contents = Self { incarnation: Some(incarnation), batches: BTreeMap::new() };
+                        (contents.incarnation, contents.batches) = (Some(incarnation), BTreeMap::new());
                     }
                     contents.batches.insert(sequence, records);
                 }
+                Some(JournalRecord::Checkpoints { records, .. }) => contents.checkpoints.push(records),
                 None => return Err(format!("journal record {position} is not readable")),
             }
         }
@@ -216,7 +252,12 @@ impl JournalContents {
     }
 
     /// Returns the batches that are not applied yet, and completions for calls left open. They still need new numbers.
-    fn unposted(&self, state: &State, parts: &Parts) -> Result<Vec<(Bytes, Vec<Record>)>, String> {
+    fn unposted(
+        &self,
+        state: &State,
+        parts: &Parts,
+        is_complete: bool,
+    ) -> Result<Vec<(Bytes, Vec<Record>)>, String> {
         let is_superseded = self.is_superseded(state, parts);
         let posted = self.posted(state, parts);
         let kept = state.open_calls_of(parts.cluster.node());
@@ -241,28 +282,28 @@ impl JournalContents {
                 unposted.push((bytes.clone(), records));
             }
         }
+        open.retain(|call, _| !closed.contains(call));
+        let mut checkpoints = BTreeMap::new();
+        for bytes in &self.checkpoints {
+            for record in decode_records(bytes).map_err(|e| format!("journal checkpoints: {e}"))? {
+                if let Record::Completion(end) = &record
+                    && open.contains_key(&end.call)
+                {
+                    checkpoints.insert(end.call, record);
+                }
+            }
+        }
+        // Until the upgrade is finished, the journal may be that of release 0.36, which wrote none.
+        let has_all_checkpoints = is_complete && state.feature_level() > limits::RELEASE_36;
         let now = TimestampMs(parts.clock.now_ms());
         let unknown: Vec<Record> = open
             .into_iter()
-            .filter(|(call, _)| !closed.contains(call))
             .map(|(call, admission)| {
-                let (charges, cost) = settle_unknown(state, parts, &admission, now.max(state.log_time));
-                Record::Completion(Completion {
-                    call,
-                    tenant: admission.tenant.clone(),
-                    outcome: CallOutcome::Unknown,
-                    result_digest: Digest::default(),
-                    result_bytes: 0,
-                    duration_ms: 0,
-                    observed_at: now,
-                    charges,
-                    cost,
-                    taken_out: Vec::new(),
-                    tokens: None,
-                    findings: Vec::new(),
-                    data: admission.rules.data.as_ref().map(|data| Box::new(data.without_subjects())),
-                    model: None,
-                })
+                if let Some(checkpoint) = checkpoints.remove(&call) {
+                    return checkpoint;
+                }
+                let (charges, cost) = settle_unknown(state, parts, &admission, has_all_checkpoints);
+                Record::Completion(unknown_end(&admission, charges, cost, now))
             })
             .collect();
         #[cfg(feature = "mutants")]
@@ -379,8 +420,10 @@ mod tests {
             estimated: false,
             delivered: false,
             composite: false,
+            parts: Default::default(),
             budget_models: Vec::new(),
             runs: Vec::new(),
+            groups: None,
             service: Default::default(),
             month: TimestampMs(u64::MAX),
             agent: None,

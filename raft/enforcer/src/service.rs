@@ -63,9 +63,18 @@ impl Service {
         tasks.essential("effects", watched(forward_effects(enforcer.clone())));
         tasks.restarting("flush_refusals", enforcer.clone(), flush_refusals);
         let recovered = recover(&parts).await?;
-        let batches =
-            batcher::run(parts, metrics, local_allowances, (submitted, recovered), stop.subscribe());
+        let checkpoints = enforcer.checkpoints.clone();
+        let writes = checkpoints.clone().write(parts.journal.clone(), recovered.incarnation);
+        let batches = batcher::run(
+            parts,
+            metrics,
+            local_allowances,
+            checkpoints,
+            (submitted, recovered),
+            stop.subscribe(),
+        );
         let _with_calls = calls.enter();
+        tasks.essential("usage_checkpoints", writes);
         tasks.essential("batcher", batches);
         Ok(Self { enforcer, tasks, stop })
     }

@@ -16,7 +16,7 @@ use crate::needs::{Plan, Terms};
 use crate::priced::Touched;
 
 /// What a call keeps from its admission if its response may name a model.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct ModelChoice {
     pub(crate) book: Arc<PriceBook>,
     pub(crate) metering: Arc<Metering>,
@@ -28,7 +28,7 @@ pub(crate) struct ModelChoice {
 }
 
 /// The model that a call is charged for.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct ServingModel {
     provider: String,
     model: String,

@@ -17,7 +17,7 @@ use only1mcp_model_wire::{
 };
 use only1mcp_pipeline::held::Held;
 use only1mcp_pipeline::ports::{Receipt, ReportedUsage};
-use only1mcp_pipeline::{Admitted, Failure};
+use only1mcp_pipeline::{Admitted, Dispatchable, Failure};
 use tokio::time::{Duration, timeout};
 
 use crate::attempt::{Attempt, Ended, Fallback};
@@ -26,8 +26,9 @@ use crate::content::{WholeFormat, WholeMessage, check_masks};
 use crate::exchange::Pending;
 use crate::headers::{self, EVENT_STREAM, JSON};
 use crate::opening::Opening;
+use crate::outgoing::{Outgoing, SizedRequest, is_limit_too_high};
 use crate::pace::Pace;
-use crate::ports::{ProviderRequest, SendError};
+use crate::ports::SendError;
 use crate::refusal::Refusal;
 use crate::relay::BACKLOG_TIMEOUT;
 use crate::shares::{Bound, Share};
@@ -48,7 +49,7 @@ impl Attempt<'_> {
     pub(crate) async fn run(
         &self,
         admitted: Admitted<'_>,
-        outgoing: (ProviderRequest, u64),
+        outgoing: Outgoing,
         mut reader: UsageReader,
         mut interrupted: BoxFuture<'_, Interruption>,
         pending: &mut Pending,
@@ -105,12 +106,11 @@ impl Attempt<'_> {
         &self,
         admitted: &Admitted<'_>,
         slot: &mut Share,
-        (request, bytes): (ProviderRequest, u64),
+        Outgoing { request, without_limit }: Outgoing,
         reader: &mut UsageReader,
     ) -> Result<Received, Interruption> {
-        let service = &self.exchange.service;
         check_masks(admitted.handle()).map_err(Interruption::withheld)?;
-        let dispatchable = admitted.dispatchable().await.map_err(|refused| {
+        let dispatchable = self.metered(reader, admitted.dispatchable()).await.map_err(|refused| {
             Interruption::withheld(if admitted.is_overtaken(&refused) {
                 Refusal::because(Reason::Stale, "another call changed what this one was decided on; retry")
             } else {
@@ -121,11 +121,28 @@ impl Attempt<'_> {
             let why = format!("provider {} has reached its concurrency_max; retry later", self.provider.id);
             return Err(Interruption::failed(Refusal::because(Reason::Overloaded, &why)));
         }
+        match (self.send_once(&dispatchable, request, reader).await?, without_limit) {
+            (Received::Whole(status, _, body), Some(request)) if is_limit_too_high(status, &body) => {
+                self.is_limit_dropped.store(true, Ordering::Relaxed);
+                Box::pin(self.send_once(&dispatchable, *request, reader)).await
+            }
+            (received, _) => Ok(received),
+        }
+    }
+
+    async fn send_once(
+        &self,
+        dispatchable: &Dispatchable<'_>,
+        (request, bytes): SizedRequest,
+        reader: &mut UsageReader,
+    ) -> Result<Received, Interruption> {
+        let service = &self.exchange.service;
         let permit = dispatchable.permit(bytes).await;
+        let sending = service.transport.send(permit, &self.provider, request, &self.is_sent);
         let mut silence = pin!(self.without_first_byte());
         let sent = tokio::select! {
             biased;
-            sent = self.unless_silent(service.transport.send(permit, &self.provider, request, &self.is_sent)) => sent?,
+            sent = self.metered(reader, self.unless_silent(sending)) => sent?,
             why = &mut silence => return Err(why),
         };
         self.is_silent.store(false, Ordering::Relaxed);
@@ -156,8 +173,8 @@ impl Attempt<'_> {
                 Opening::Failed(error) => Received::Whole(status, headers, error),
             });
         }
-        let why = match service.answers.read(&self.exchange.caller.tenant, &mut body, ANSWER_BYTES_MAX).await
-        {
+        let whole = service.answers.read(&self.exchange.caller.tenant, &mut body, ANSWER_BYTES_MAX);
+        let why = match self.metered(reader, whole).await {
             Ok(body) if status.is_success() && !body.trim_ascii_start().starts_with(b"{") => {
                 return Err(self.failed("sent an answer that is not a JSON object"));
             }
@@ -212,6 +229,7 @@ impl Attempt<'_> {
         // A target that has failed must not keep the conversation.
         let used = |usage| if is_error { self.reported(usage) } else { self.used(usage) };
         let used = usage.as_ref().map_or_else(ReportedUsage::nothing, used);
+        self.checkpoints.finish(&used);
         if let Err(why) = self.pause_while_stale().await {
             let ended = Ended { usage, ..self.exchange.refused(Ok(why.outcome), &why.refusal) };
             let _ = Box::pin(admitted.fail_metered(why.outcome, why.refusal, used)).await;
@@ -268,14 +286,11 @@ impl Attempt<'_> {
         let is_hung = self.is_silent.load(Ordering::Relaxed)
             && !self.generates_silently
             && why.outcome == CallOutcome::TimedOut;
-        let used = if !self.is_sent.load(Ordering::Relaxed) {
-            ReportedUsage::nothing()
-        } else if !is_generated && (why.outcome == CallOutcome::UpstreamFailed || is_hung) {
-            self.reported(&reader.usage())
-        } else if self.is_stream && !is_generated {
-            self.used_if_cut(reader, self.streamed_output(&Pace::since(self.started)))
+        let has_failed = !is_generated && (why.outcome == CallOutcome::UpstreamFailed || is_hung);
+        let used = if has_failed && self.is_sent.load(Ordering::Relaxed) {
+            self.used_if_cut(reader, 0)
         } else {
-            self.used_if_cut(reader, Pace::unseen(self.started.elapsed()))
+            self.used_unanswered(reader, self.is_stream && !is_generated)
         };
         let why = Interruption::from(Box::pin(admitted.fail_metered(why.outcome, why.refusal, used)).await);
         let is_unavailable = matches!(why.outcome, CallOutcome::UpstreamFailed | CallOutcome::TimedOut);
@@ -294,7 +309,8 @@ impl Attempt<'_> {
         headers::set(&mut headers, headers::RECEIPT, &json);
         headers::set(&mut headers, headers::MODEL, &self.target.item);
         headers::set(&mut headers, "cache-control", "no-store");
-        if let Some(limit) = self.limits.output.filter(|_| self.limits.is_lowered) {
+        let is_lowered = self.limits.is_lowered && !self.is_limit_dropped.load(Ordering::Relaxed);
+        if let Some(limit) = self.limits.output.filter(|_| is_lowered) {
             headers.insert(headers::OUTPUT_LIMIT, limit.into());
         }
         if let Some(limit) = self.limits.tool_calls {

@@ -16,6 +16,7 @@ use only1mcp_pipeline::{Accepted, Call, NotAdmitted, estimate_tokens};
 use only1mcp_services::ModelCircuit;
 use tokio::time::Instant;
 
+use crate::checkpoints::Checkpoints;
 use crate::exchange::{Exchange, Pending};
 use crate::health::generates_silently;
 use crate::item_ids::AnswerTags;
@@ -55,6 +56,7 @@ pub(crate) struct Attempt<'a> {
     pub(crate) conversation: Conversation,
     pub(crate) items: Option<AnswerTags<'a>>,
     pub(crate) is_stream: bool,
+    pub(crate) names_tier: bool,
     /// Whether the provider may be running the request.
     pub(crate) is_sent: AtomicBool,
     pub(crate) circuit: Arc<ModelCircuit>,
@@ -71,9 +73,12 @@ pub(crate) struct Attempt<'a> {
     pub(crate) has_opaque_input: bool,
     pub(crate) prompt: Option<Prompt>,
     pub(crate) limits: HeldLimits,
+    /// The provider has rejected the limit that the gateway added, and got the request without it.
+    pub(crate) is_limit_dropped: AtomicBool,
     /// Of all choices; `u64::MAX` if unknown.
     pub(crate) output_max: u64,
     pub(crate) remainder: Option<Remainder>,
+    pub(crate) checkpoints: Checkpoints,
     pub(crate) started: Instant,
 }
 
@@ -97,6 +102,11 @@ impl Exchange {
         let effects = gateway.cluster().effects();
         let prompt = self.find_counted_prefix(target, &mut request);
         raise_zero_limit(&mut request, &target.upstream);
+        let names_tier = request.tier.service_tier.as_ref().is_some_and(|tier| tier != "auto");
+        if !names_tier {
+            // For the price alone: the body stays as it is.
+            request.tier.service_tier = self.circuit(target).default_tier.get().cloned();
+        }
         if let Some(geography) = target.upstream.model_geography() {
             request.tier.inference_geo = Some(geography.to_owned());
         }
@@ -142,6 +152,7 @@ impl Exchange {
             conversation: Conversation::new(&request, admitted.handle().call(), previous, tokens_max),
             items: request.stores.then(|| self.item_ids(target).for_answer(&request)),
             is_stream: request.stream,
+            names_tier,
             has_opaque_input: demand.provider_adds_input,
             is_sent: AtomicBool::new(false),
             circuit: self.circuit(target),
@@ -152,8 +163,10 @@ impl Exchange {
             secrets: OnceLock::new(),
             prompt: prompt.map(|prompt| prompt.masked_by(masked_bytes)),
             limits,
+            is_limit_dropped: AtomicBool::new(false),
             output_max: if output_max > 0 { output_max } else { u64::MAX }.saturating_mul(demand.choices),
             remainder: admitted.handle().remainder(),
+            checkpoints: Checkpoints::new(admitted.handle().clone()),
             started: Instant::now(),
         };
         let dense = request.dense_text_tokens(estimate_tokens(&arguments));

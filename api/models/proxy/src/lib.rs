@@ -7,6 +7,7 @@
 mod answer;
 mod attempt;
 mod body;
+mod checkpoints;
 mod claude_code;
 mod codex;
 pub mod content;

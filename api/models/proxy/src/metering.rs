@@ -1,10 +1,13 @@
 //! Converts what requests and answers say into the ledger's terms.
 
-use only1mcp_domain::price::{Amounts, Meter, ServiceMode};
+use std::sync::atomic::Ordering;
+
+use only1mcp_domain::price::{Amounts, Meter, ServiceMode, is_premium};
 use only1mcp_model_wire::{CacheWrite, ModelRequest, Searches, Tier, TokenUsage, UsageReader};
 use only1mcp_pipeline::ports::{ModelDemand, ReportedUsage, ToolLoop};
 
 use crate::attempt::Attempt;
+use crate::pace::Pace;
 
 /// `stored_tokens`: an upper bound of the stored response that the request continues, if one is known.
 pub(crate) fn demand(request: &ModelRequest, stored_tokens: Option<u64>) -> ModelDemand {
@@ -30,6 +33,7 @@ pub(crate) fn demand(request: &ModelRequest, stored_tokens: Option<u64>) -> Mode
             Searches::AtMost(searches) => Some(searches),
             Searches::Unlimited => None,
         },
+        container_gb: request.container_gb,
         cache_write: request.cache_write != CacheWrite::None,
         cache_write_1h: request.cache_write == CacheWrite::Long,
         service: service(&request.tier),
@@ -53,7 +57,9 @@ fn reported(usage: &TokenUsage) -> ReportedUsage {
         .with(Meter::UncachedInput, usage.uncached_input)
         .with(Meter::CacheRead, usage.cache_read)
         .with(Meter::CacheWrite, usage.cache_write)
-        .with(Meter::CacheWrite1h, usage.cache_write_1h);
+        .with(Meter::CacheWrite1h, usage.cache_write_1h)
+        .moved(Meter::UncachedInput, Meter::AudioInput, usage.media.audio_input)
+        .moved(Meter::UncachedInput, Meter::ImageInput, usage.media.image_input);
     ReportedUsage {
         amounts,
         model: usage.model.clone(),
@@ -70,10 +76,16 @@ fn without_input(usage: &TokenUsage) -> Amounts {
         .with(Meter::Output, usage.output)
         .with(Meter::Reasoning, usage.reasoning)
         .with(Meter::Search, usage.searches)
+        .with(Meter::Container, usage.container_gb)
+        .moved(Meter::Output, Meter::AudioOutput, usage.media.audio_output)
+        .moved(Meter::Output, Meter::ImageOutput, usage.media.image_output)
 }
 
 impl Attempt<'_> {
     pub(crate) fn reported(&self, usage: &TokenUsage) -> ReportedUsage {
+        if let Some(tier) = usage.tier.service_tier.as_ref().filter(|_| !self.names_tier && is_premium(&service(&usage.tier).tier)) {
+            self.circuit.default_tier.get_or_init(|| tier.clone());
+        }
         let mut reported = reported(usage);
         if let Some((service, geography)) = reported.service.as_mut().zip(self.provider.model_geography()) {
             geography.clone_into(&mut service.geography);
@@ -86,7 +98,7 @@ impl Attempt<'_> {
         ReportedUsage { prompt: self.prompt.and_then(|prompt| prompt.size(usage)), ..self.reported(usage) }
     }
 
-    /// Returns what to charge for an answer that the gateway has ended. `generated` estimates its output.
+    /// Returns what to charge for an answer that may not be complete. `generated` estimates its output.
     /// INVARIANT: P1
     pub(crate) fn used_if_cut(&self, reader: &UsageReader, generated: u64) -> ReportedUsage {
         let mut usage = reader.usage();
@@ -99,11 +111,32 @@ impl Attempt<'_> {
             (usage.uncached_input, usage.cache_read) =
                 (usage.uncached_input - cached, usage.cache_read + cached);
         }
-        // Otherwise a large document could be read for the price of a typical one.
-        if self.has_opaque_input && !reader.knows_input() && reader.has_output() {
+        // Otherwise a client that leaves could have a large document read for the price of a typical one.
+        let is_unknown = self.has_opaque_input && !reader.knows_input();
+        if is_unknown && reader.has_output() && self.exchange.client_gone.is_cancelled() {
             return ReportedUsage { amounts: without_input(&usage), ..self.reported(&usage) };
         }
         self.reported(&usage)
+    }
+
+    /// Returns what to charge while no answer is relayed. `is_streamed`: its output would have been seen.
+    pub(crate) fn used_unanswered(&self, reader: &UsageReader, is_streamed: bool) -> ReportedUsage {
+        if !self.is_sent.load(Ordering::Relaxed) {
+            ReportedUsage::nothing()
+        } else if is_streamed {
+            self.used_if_cut(reader, self.streamed_output(&Pace::since(self.started)))
+        } else {
+            self.used_if_cut(reader, Pace::unseen(self.started.elapsed()))
+        }
+    }
+
+    /// Waits for a step before the answer is relayed.
+    pub(crate) fn metered<T>(
+        &self,
+        reader: &UsageReader,
+        step: impl Future<Output = T>,
+    ) -> impl Future<Output = T> {
+        self.checkpoints.during(step, reader, move || self.used_unanswered(reader, self.is_stream))
     }
 }
 

@@ -35,7 +35,7 @@ impl Attempt<'_> {
     ) -> Result<Opening, Interruption> {
         let mut frame = tokio::select! {
             biased;
-            frame = self.unless_silent(body.frame()) => frame?,
+            frame = self.metered(reader, self.unless_silent(body.frame())) => frame?,
             why = &mut silence => return Err(why),
         };
         let (mut framer, until) = (SseFramer::new(UPSTREAM_MESSAGE_BYTES_MAX), Instant::now() + HOLD);
@@ -67,7 +67,7 @@ impl Attempt<'_> {
                 biased;
                 () = sleep_until(until), if may_be_reasoning => break,
                 why = &mut silence, if !may_be_reasoning => return Err(why),
-                frame = self.unless_silent(body.frame()) => frame?,
+                frame = self.metered(reader, self.unless_silent(body.frame())) => frame?,
             };
         }
         Ok(Opening::Begun(Body::from_stream(iter(held).map(Ok).chain(body.into_data_stream()))))

@@ -1,6 +1,7 @@
 //! Builds the provider's request from the caller's.
 
 use bytestring::ByteString;
+use http::StatusCode;
 use http::header::CONTENT_LENGTH;
 use only1mcp_domain::decide::{ConditionResults, KeptArguments, Reason};
 use only1mcp_domain::model::{ModelEndpoint, ModelPreset, Upstream};
@@ -27,21 +28,52 @@ fn preset(provider: &Upstream) -> ModelPreset {
     provider.model_provider().map(|provider| provider.preset).unwrap_or_default()
 }
 
+/// The provider's request and its size.
+pub(crate) type SizedRequest = (ProviderRequest, u64);
+
+pub(crate) struct Outgoing {
+    pub(crate) request: SizedRequest,
+    /// The request without the output limit that was added for a model whose own is not declared.
+    pub(crate) without_limit: Option<Box<SizedRequest>>,
+}
+
+/// Whether an error says that the output limit is above the model's own. That one then keeps the call within its hold.
+/// INVARIANT: P1
+pub(crate) fn is_limit_too_high(status: StatusCode, body: &[u8]) -> bool {
+    let text = String::from_utf8_lossy(body).to_lowercase();
+    let has_any = |words: &[&str]| words.iter().any(|word| text.contains(word));
+    matches!(status.as_u16(), 400 | 422)
+        && has_any(&["max_tokens", "max_completion_tokens", "max_output_tokens", "maximum context length"])
+        && has_any(&["too large", "at most", "less than", "maximum", "range", "exceed"])
+}
+
 impl Attempt<'_> {
-    /// Returns the provider's request and its size. `masked`: the body, if inspection has changed it.
+    /// `masked`: the body, if inspection has changed it.
     pub(crate) fn prepare(
         &self,
         request: ModelRequest,
         masked: Option<ByteString>,
-    ) -> Result<(ProviderRequest, u64), Interruption> {
+    ) -> Result<Outgoing, Interruption> {
         let request = match masked {
             Some(masked) => self.parse_masked(&request, explain_placeholders(masked))?,
             None => request,
         };
+        let limit = self.limits.output.filter(|_| self.limits.is_lowered);
+        let is_guess =
+            limit.is_some() && request.output_limit.is_none() && self.target.model.output_tokens_max == 0;
+        let without_limit = is_guess.then(|| self.with_limit(&request, None).map(Box::new)).transpose()?;
+        Ok(Outgoing { request: self.with_limit(&request, limit)?, without_limit })
+    }
+
+    fn with_limit(
+        &self,
+        request: &ModelRequest,
+        output_limit: Option<u64>,
+    ) -> Result<SizedRequest, Interruption> {
         let (previous, preset) = (self.conversation.previous.as_ref(), preset(&self.provider));
         let pieces = request.rewrite(&Rewrite {
             model: self.target.model.provider_id(),
-            output_limit: self.limits.output,
+            output_limit,
             tool_call_limit: self.limits.tool_calls,
             previous_response_id: previous.map(|previous| previous.provider_id.as_str()),
             legacy_max_tokens: self.relies_on_limit()

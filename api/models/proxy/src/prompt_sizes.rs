@@ -56,8 +56,8 @@ impl Prompt {
     /// Returns what later requests may rely on.
     pub(crate) fn size(self, usage: &TokenUsage) -> Option<PromptSize> {
         let tokens = usage.input_total().saturating_add(self.masked_bytes);
-        let cached_until =
-            self.sent_at.plus_ms(if usage.cache_read > 0 && !self.is_session { CACHE_MS } else { 0 });
+        let is_cached = usage.input_total() > usage.uncached_input;
+        let cached_until = self.sent_at.plus_ms(if is_cached && !self.is_session { CACHE_MS } else { 0 });
         (!usage.estimated && usage.input_total() > 0).then_some(PromptSize {
             id: self.id,
             tokens,

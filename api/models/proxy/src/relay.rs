@@ -114,7 +114,8 @@ impl Attempt<'_> {
             Box::pin(relay.meter_backlog()).await;
         }
         let usage = relay.reader.usage();
-        let used = if is_cut { relay.used_if_cut() } else { self.used(&usage) };
+        let used = if is_cut { relay.used_if_cut() } else { self.used_if_cut(&relay.reader, 0) };
+        self.checkpoints.finish(&used);
         let (mut outcome, mut last, mut refusal) = match copied {
             Err(why) => {
                 self.record_interruption(&why);
@@ -206,7 +207,8 @@ impl Relay<'_> {
         let frame = if self.reader.failed() {
             timeout(AFTER_ERROR, self.body.frame()).await.ok().flatten().filter(Result::is_ok)
         } else {
-            attempt.unless_silent(self.body.frame()).await?
+            let used = || attempt.used_if_cut(&self.reader, attempt.streamed_output(&self.pace));
+            attempt.checkpoints.during(attempt.unless_silent(self.body.frame()), &self.reader, used).await?
         };
         let mut events = Joined::default();
         let Some(frame) = frame else {

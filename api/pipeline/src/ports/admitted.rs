@@ -53,6 +53,9 @@ pub trait AdmittedCall: Send + Sync {
         None
     }
 
+    /// For a request to a model: hands over what it has used so far, which is charged if the node crashes. It never waits.
+    fn checkpoint(&self, _used: &ReportedUsage) {}
+
     /// Whether its admission uses an approval up. Of equal calls that try, one may be sent.
     fn uses_approval(&self) -> bool {
         false

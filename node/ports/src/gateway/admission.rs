@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use only1mcp_cluster::{CallFacts, HeldLimits, Remainder};
+use only1mcp_cluster::{CallFacts, HeldLimits, Remainder, ReportedUsage};
 use only1mcp_domain::data_access::{DataAccess, SubjectFinder};
 use only1mcp_domain::decide::ActiveRule;
 use only1mcp_domain::ids::{CallId, UpstreamId};
@@ -43,6 +43,10 @@ impl AdmittedCall for EnforcedCall {
 
     fn remainder(&self) -> Option<Remainder> {
         self.0.remainder()
+    }
+
+    fn checkpoint(&self, used: &ReportedUsage) {
+        self.0.checkpoint(used);
     }
 
     fn uses_approval(&self) -> bool {

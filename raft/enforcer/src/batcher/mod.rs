@@ -40,6 +40,7 @@ use self::intake::Item;
 pub(crate) use self::intake::{Intake, Submitted};
 pub(crate) use self::progress::{Progress, ProgressReceiver};
 pub(crate) use self::record_size::approximate_bytes;
+use crate::checkpoints::Checkpoints;
 use crate::deliver::deliver;
 use crate::journal_record::JournalRecord;
 use crate::local_allowances::{LocalAllowances, Posting};
@@ -61,6 +62,7 @@ pub(crate) struct Batcher {
     parts: Parts,
     metrics: Arc<Metrics>,
     local_allowances: Arc<LocalAllowances>,
+    checkpoints: Arc<Checkpoints>,
     submitted: Submitted,
     /// An empty buffer for them.
     taken: Vec<Item>,
@@ -84,6 +86,7 @@ pub(crate) async fn run(
     parts: Parts,
     metrics: Arc<Metrics>,
     local_allowances: Arc<LocalAllowances>,
+    checkpoints: Arc<Checkpoints>,
     (submitted, recovered): (Submitted, Recovered),
     stop: watch::Receiver<bool>,
 ) -> Result<(), String> {
@@ -93,6 +96,7 @@ pub(crate) async fn run(
         parts,
         metrics,
         local_allowances,
+        checkpoints,
         submitted,
         taken: Vec::new(),
         batches: Batches::new(recovered, now),
@@ -292,7 +296,8 @@ impl Batcher {
     }
 
     fn discard(&self) {
-        self.parts.journal.discard(self.batches.needed_from().saturating_sub(1));
+        let needed_from = self.batches.needed_from().min(self.checkpoints.needed_from());
+        self.parts.journal.discard(needed_from.saturating_sub(1));
     }
 
     /// Reports up to when all calls are settled, if there are limits that count them.

@@ -38,7 +38,6 @@ use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-pub(crate) use self::requests::Queued;
 use self::table::{AllowanceTable, Decisions, StateAt, Waiting};
 pub(crate) use self::table::{Need, Posting, Shortage, permanent_shortage, returns};
 use crate::metrics::Metrics;
@@ -126,9 +125,9 @@ impl LocalAllowances {
         (held, records)
     }
 
-    /// Returns `None` unless the request is queued.
-    pub(crate) fn queued(&self, state: &State, call: CallId) -> Option<Queued> {
-        self.table.lock().queued(state, call)
+    /// Returns what wakes the request when it is its turn; `None` unless it is queued.
+    pub(crate) fn queued(&self, call: CallId) -> Option<Arc<tokio::sync::Notify>> {
+        self.table.lock().queued(call)
     }
 
     /// Removes a request from the queue, if it is there. Returns the records to send.

@@ -74,13 +74,6 @@ enum Stage {
     Reserved,
 }
 
-/// What the task of a waiting request needs to know.
-pub(crate) struct Queued {
-    pub(crate) wake: Arc<Notify>,
-    /// The accounts for which both it and other requests wait.
-    pub(crate) crowded: Vec<AccountKey>,
-}
-
 /// The accounts that each earlier request waits for. A later one stays behind it only if it needs all of them, because
 /// it would otherwise wait for somebody else's budget.
 #[derive(Default)]
@@ -171,18 +164,8 @@ impl AllowanceTable {
         self.serve_queue(now, turn);
     }
 
-    pub(super) fn queued(&self, state: &State, call: CallId) -> Option<Queued> {
-        let request = self.requests.line.get(self.requests.position(call)?)?;
-        let is_crowded = |need: &&Need| {
-            let here = self.requests.line.iter().filter(|other| other.call != call);
-            let here = here.flat_map(|other| &other.needs).map(|other| &other.account);
-            let elsewhere = state.ledger.waiters.values().filter(|other| other.node != self.node);
-            let mut wanted = here.chain(elsewhere.flat_map(|other| state.contended_by(other)));
-            (state.pool_lacks(&need.account, need.amount) || state.is_contended(&need.account))
-                && wanted.any(|account| *account == need.account)
-        };
-        let crowded = request.needs.iter().filter(is_crowded).map(|need| need.account.clone()).collect();
-        Some(Queued { wake: request.wake.clone(), crowded })
+    pub(super) fn queued(&self, call: CallId) -> Option<Arc<Notify>> {
+        Some(self.requests.line.get(self.requests.position(call)?)?.wake.clone())
     }
 
     /// Reserves what the cluster's queue has lent for requests, before other calls can take it.

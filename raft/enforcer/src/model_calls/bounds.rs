@@ -1,7 +1,5 @@
 //! The most that a request can use, by its own limits and those of its model.
 
-use std::ops::RangeInclusive;
-
 use only1mcp_cluster::{ModelDemand, ToolLoop};
 use only1mcp_domain::limits::MODEL_TOKENS_MAX;
 use only1mcp_domain::model::ModelProvider;
@@ -9,11 +7,10 @@ use only1mcp_domain::price::{ModelBounds, TokenLimits};
 
 /// An answer that is cut off earlier is not worth its input.
 const USEFUL_OUTPUT_TOKENS: u64 = 256;
-/// The output limit if neither the request nor the model has one. Providers reject a limit above the model's own.
-const UNKNOWN_OUTPUT_TOKENS: u64 = 4_096;
-/// The output limit of a request without one. OpenAI counts the larger of limit and prompt against the account's tokens
-/// per minute, so only a long prompt gets more than the least.
-const ADDED_OUTPUT_TOKENS: RangeInclusive<u64> = 16_384..=32_768;
+/// The holds of other calls never lower an output limit below this. Reasoning alone can take most of it.
+pub(super) const SHARED_OUTPUT_TOKENS: u64 = 32_768;
+/// Stands in for the output of a model whose limits are both unknown. It is above what providers offer.
+const UNKNOWN_OUTPUT_TOKENS: u64 = 400_000;
 const DEFAULT_TOOL_CALLS: u64 = 10;
 const TOOL_CALLS_MAX: u64 = 1_000;
 /// What the results of the provider's tools typically add to a request.
@@ -32,8 +29,10 @@ pub(super) struct RequestBounds {
     /// Units: tokens for each choice, as in the next two fields.
     pub(super) output: u64,
     pub(super) output_min: u64,
-    /// The limit that applies if the request is sent unchanged; `u64::MAX` if that is unknown.
+    /// The limit that applies if the request is sent unchanged; `u64::MAX` if there is none.
     pub(super) output_unchanged: u64,
+    /// The highest limit that the provider is likely to accept in place of that one.
+    pub(super) output_lowered_max: u64,
     /// How often the output limit can be used up: by each choice, and by each summary.
     pub(super) outputs: u64,
     pub(super) tool_calls: Option<u64>,
@@ -49,6 +48,7 @@ impl RequestBounds {
         provider: &ModelProvider,
         model: TokenLimits,
         tool_calls: Option<u64>,
+        output_cap: u64,
     ) -> Self {
         let known = |tokens: u64| (tokens > 0).then_some(tokens);
         let (context, output_max) = (known(model.context), known(model.output));
@@ -62,10 +62,17 @@ impl RequestBounds {
             None => demand.input_tokens_max,
         };
         let window = context.unwrap_or(MODEL_TOKENS_MAX);
-        let output = match demand.output_limit {
-            Some(requested) => requested.min(output_max.unwrap_or(window)),
-            None => added_output(demand, known(provider.default_output_tokens), output_max, window),
+        let models_own = output_max.or(context).unwrap_or(UNKNOWN_OUTPUT_TOKENS);
+        // A self-hosted server does not know the maximum that was declared for it. INVARIANT: P1
+        let is_enforced = output_max.is_none() || !provider.preset.is_self_hosted();
+        let room = room_beside_prompt(demand, window).min(models_own);
+        let output = match (demand.output_limit, known(provider.default_output_tokens)) {
+            (Some(requested), _) => requested.min(output_max.unwrap_or(window)),
+            (None, Some(configured)) => configured.min(room),
+            (None, None) if is_enforced => models_own,
+            (None, None) => room,
         };
+        let output = output.min(output_cap);
         let output = output.max(demand.output_limit_min).min(demand.output_limit.unwrap_or(u64::MAX));
         let (tools, calls) = (demand.tool_loop.unwrap_or_default(), tool_calls.unwrap_or(DEFAULT_TOOL_CALLS));
         let grown = |added: u64| {
@@ -98,6 +105,7 @@ impl RequestBounds {
                 input_tokens,
                 output_tokens: output.saturating_mul(outputs),
                 searches: demand.searches.unwrap_or(calls).min(calls),
+                container_gb: demand.container_gb,
                 cache_write: demand.cache_write,
                 cache_write_1h: demand.cache_write_1h,
                 service,
@@ -105,20 +113,18 @@ impl RequestBounds {
             is_input_bounded: context.is_some() || !fills_window,
             output,
             output_min: demand.output_limit_min.max(USEFUL_OUTPUT_TOKENS).min(output),
-            output_unchanged: demand.output_limit.or(output_max).unwrap_or(u64::MAX),
+            output_unchanged: demand.output_limit.unwrap_or(if is_enforced { models_own } else { u64::MAX }),
+            output_lowered_max: demand
+                .output_limit
+                .unwrap_or(room.min(output_max.unwrap_or(SHARED_OUTPUT_TOKENS))),
         }
     }
 }
 
-/// Returns the output limit for a request that has none.
-fn added_output(demand: &ModelDemand, configured: Option<u64>, output_max: Option<u64>, window: u64) -> u64 {
-    let by_prompt =
-        demand.input_tokens_estimate.clamp(*ADDED_OUTPUT_TOKENS.start(), *ADDED_OUTPUT_TOKENS.end());
-    let wanted = configured.unwrap_or(output_max.map_or(UNKNOWN_OUTPUT_TOKENS, |_| by_prompt));
-    // Some servers reject a limit that does not fit the window beside the prompt. The estimate may be too low.
+/// Some servers reject an output limit that does not fit the window beside the prompt, whose estimate may be too low.
+fn room_beside_prompt(demand: &ModelDemand, window: u64) -> u64 {
     let certain = if demand.provider_adds_input { 0 } else { window.saturating_sub(demand.input_tokens_max) };
-    let room = certain.max(window.saturating_sub(demand.input_tokens_estimate) / 2);
-    wanted.min(room.max(USEFUL_OUTPUT_TOKENS)).min(output_max.unwrap_or(window))
+    certain.max(window.saturating_sub(demand.input_tokens_estimate) / 2).max(USEFUL_OUTPUT_TOKENS)
 }
 
 /// Returns the most that tool results have added in each iteration but the first; `None` if they can fill the window.

@@ -11,4 +11,4 @@ mod share;
 mod stored;
 
 pub(crate) use price::{ModelPrice, is_output, price_names};
-pub(crate) use share::Crowding;
+pub(crate) use share::{Crowding, RunningHolds};

@@ -1,18 +1,17 @@
-//! Fits a request into its hard limits. Only what is posted counts here: the holds of other calls make a request wait,
-//! but never refuse it.
+//! Fits a request into its hard limits. The holds of other calls lower its output limit to a point, and then make it
+//! wait, but never refuse it.
 
 use only1mcp_cluster::{HeldLimits, ModelDemand, Remainder};
 use only1mcp_domain::activity::Hold;
 use only1mcp_domain::decide::Reason;
-use only1mcp_domain::ledger::{AccountKey, Limit, LimitId, TouchedLimit};
+use only1mcp_domain::ledger::{AccountKey, Limit, LimitId, TouchedLimit, headroom};
 use only1mcp_domain::model::{DeclaredModel, Measure, PeriodKind};
 use only1mcp_domain::money::PicoUsd;
-use only1mcp_domain::price::{CostError, ModelPricing, PriceBook, Quote, TokenLimits};
+use only1mcp_domain::price::{CostError, ModelPricing, Quote, TokenLimits};
 use only1mcp_domain::time::TimestampMs;
 
-use super::bounds::{RequestBounds, tool_calls_wanted};
+use super::bounds::{RequestBounds, SHARED_OUTPUT_TOKENS, tool_calls_wanted};
 use super::price::{ModelPrice, declared_model, is_output};
-use super::share::Share;
 use crate::call::{CallToAdmit, NotAdmitted};
 use crate::local_allowances::Shortage;
 use crate::needs::Terms;
@@ -25,7 +24,7 @@ struct Balance<'a> {
     limit: &'a Limit,
     /// The limit minus what is posted.
     left: i128,
-    share: Option<Share>,
+    held_by_others: i128,
 }
 
 impl Balance<'_> {
@@ -74,9 +73,8 @@ impl Request<'_> {
             lowest = Some(self.output_within(balance, lowest.unwrap_or(self.bounds.output))?);
         }
         let Some(mut output) = lowest else { return Ok(HeldLimits::default()) };
-        let least = Share::output_min(output).max(self.bounds.output_min).min(output);
         for balance in balances.iter().filter(binds) {
-            output = self.output_within_share(balance, output)?.max(least);
+            output = self.output_within_share(balance, output)?;
         }
         self.set_output(output);
         let (has_output, stated) =
@@ -145,11 +143,21 @@ impl Request<'_> {
 
     /// Returns the highest output limit up to `wanted` that leaves enough of the account to other calls.
     fn output_within_share(&mut self, balance: &Balance<'_>, wanted: u64) -> Result<u64, CostError> {
-        let Some(share) = balance.share else { return Ok(wanted) };
-        if !share.is_forced && self.need(balance, self.bounds.output)? <= balance.left {
-            return Ok(wanted);
+        let Balance { left, held_by_others, limit, .. } = *balance;
+        let usable = if limit.measure == Measure::Cost { left - headroom(left) } else { left };
+        let least = self.bounds.output.min(SHARED_OUTPUT_TOKENS).max(self.bounds.output_min);
+        let is_nearly_spent = self.need(balance, least)? > left;
+        if is_nearly_spent {
+            return Ok(self.affordable(balance, usable, wanted)?.unwrap_or(wanted));
         }
-        Ok(self.affordable(balance, share.amount, wanted)?.unwrap_or(0))
+        let is_alone = held_by_others == 0 && self.need(balance, self.bounds.output)? <= left;
+        // As much stays free as others hold, so the second half of an account is shared at the least output.
+        let mut share = if is_alone { left } else { usable.saturating_sub(held_by_others.saturating_mul(2)) };
+        // The model's maximum can exceed such a limit, which would then allow one call at a time.
+        if self.demand.output_limit.is_none() && (balance.is_rate_limit() || balance.accepts_estimate()) {
+            share = share.min(limit.amount / 2);
+        }
+        Ok(self.affordable(balance, share, wanted)?.unwrap_or(0).max(least).min(wanted))
     }
 
     /// Returns the highest useful output limit up to `wanted` that `amount` pays for.
@@ -225,7 +233,9 @@ impl Terms<'_> {
         let (account, end) = self.account_now(account, limit)?;
         let posted = self.state.ledger.accounts.get(&account).map_or(0, |found| found.posted);
         let left = limit.amount.saturating_sub(posted).max(0);
-        Ok(Balance { share: Share::of(call.crowding, &account, limit, left), account, end, limit, left })
+        let held_by_others =
+            call.crowding.map_or(0, |crowding| crowding.held_by_others(self.state, &account));
+        Ok(Balance { account, end, limit, left, held_by_others })
     }
 }
 
@@ -245,15 +255,15 @@ fn price(
     let (provider, model) = upstream.priced_as(declared);
     let used_before = state.month_usage.of(tenant, month);
     let pricing = ModelPricing { tenant, provider, model, used_before: &used_before, at };
-    let model_limits = token_limits(book, &pricing, declared);
+    let model_limits = token_limits(book.priced_limits(tenant, upstream, declared, at), declared);
     let hard = balances.iter().find(|one| one.limit.hard && one.limit.measure == Measure::Cost);
     let fees = book.tool_fees(&pricing, upstream.id.as_str(), &demand.provider_tools);
     if let Some(item) = fees.unpriced.as_ref().filter(|_| hard.is_some()) {
         let detail = format!("the fee of {item} is unknown; set it with `ctl price set ID --tools {item}`");
         return Err(NotAdmitted { detail: Some(detail), ..Reason::NoPrice.into() });
     }
-    let with_tool_calls = |calls: Option<u64>| {
-        let bounds = RequestBounds::of(demand, settings, model_limits, calls);
+    let bounded_by = |calls: Option<u64>, output: u64| {
+        let bounds = RequestBounds::of(demand, settings, model_limits, calls, output);
         let mut quote = book.model_hold(&pricing, &bounds.usage, hard.is_some()).map_err(|error| {
             let limit = hard.map(|one| format!(" under limit {}", one.account.limit)).unwrap_or_default();
             NotAdmitted { detail: Some(format!("{provider}/{model}{limit}: {error}")), ..error.into() }
@@ -261,14 +271,23 @@ fn price(
         fees.add_to(&pricing, &mut quote);
         Ok::<_, NotAdmitted>(Request { demand, bounds, quote })
     };
-    let mut request = with_tool_calls(tool_calls_wanted(demand))?;
-    if let Some(wanted) = request.bounds.tool_calls
-        && !request.leaves_room(balances)?
-    {
-        let fits = |calls| with_tool_calls(Some(calls))?.leaves_room(balances).map_err(NotAdmitted::from);
-        request = with_tool_calls(Some(highest(1, wanted, fits)?))?;
+    let fits = |calls| {
+        bounded_by(Some(calls), SHARED_OUTPUT_TOKENS)?.leaves_room(balances).map_err(NotAdmitted::from)
+    };
+    let calls = match tool_calls_wanted(demand) {
+        Some(wanted) if !fits(wanted)? => Some(highest(1, wanted, fits)?),
+        calls => calls,
+    };
+    let mut request = bounded_by(calls, u64::MAX)?;
+    let mut limits = request.fit(balances);
+    let output = limits.as_ref().map_or(Some(0), |limits| limits.output);
+    if let Some(lowered) = output.filter(|output| *output < request.bounds.output) {
+        // Later iterations read the output again, so less of it lowers the bound of the input too.
+        request =
+            bounded_by(calls, lowered.max(SHARED_OUTPUT_TOKENS).min(request.bounds.output_lowered_max))?;
+        limits = request.fit(balances);
     }
-    let limits = request.fit(balances)?;
+    let limits = limits?;
     let answers = limits.output.unwrap_or(0).saturating_mul(demand.choices);
     let price = ModelPrice {
         book: book.clone(),
@@ -281,6 +300,7 @@ fn price(
         tokens_expected: request.bounds.input_expected.map(|input| input.saturating_add(answers)),
         estimated_input_max: request.bounds.estimated_input_max,
         is_composite: !fees.is_empty(),
+        parts: Default::default(),
         fees,
         limits,
         unknown_fields: demand.unknown_fields.clone(),
@@ -324,9 +344,7 @@ fn highest<E>(
 }
 
 /// Returns the declared limits, or else those that were imported with the price.
-fn token_limits(book: &PriceBook, of: &ModelPricing<'_>, declared: &DeclaredModel) -> TokenLimits {
-    let price = book.model_price(of.tenant, of.provider, of.model, of.at);
-    let imported = price.map(|price| price.token_limits).unwrap_or_default();
+fn token_limits(imported: TokenLimits, declared: &DeclaredModel) -> TokenLimits {
     let either = |declared: u64, imported: u64| if declared > 0 { declared } else { imported };
     TokenLimits {
         context: either(declared.context_tokens_max, imported.context),

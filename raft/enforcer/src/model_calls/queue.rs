@@ -13,8 +13,6 @@ use crate::enforcer::{Allowed, Enforcer};
 
 /// Coding agents give up after five silent minutes.
 const QUEUE_WAIT_MAX: Duration = Duration::from_secs(240);
-/// From then on, a shorter answer is better than the risk of a timeout.
-const OVERDUE_AFTER: Duration = Duration::from_secs(30);
 const DECISION_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Enforcer {
@@ -27,16 +25,15 @@ impl Enforcer {
         let until = deadline.min(arrived + QUEUE_WAIT_MAX);
         let is_blocked = |reason| matches!(reason, Reason::BudgetUnavailable | Reason::ConcurrencyExceeded);
         let _position = Position { enforcer: self, call: call.id };
-        let mut crowding = Crowding::default();
+        let mut crowding = Crowding::new(self.parts.cluster.node(), &self.running_holds);
         loop {
             let why = match self.allow(&CallToAdmit { crowding: Some(&crowding), ..*call }, deadline).await {
                 Err(why) if is_blocked(why.reason) && Instant::now() < until => why,
                 result => return result,
             };
-            let queued = self.local_allowances.queued(&self.parts.cluster.state(), call.id).ok_or(why)?;
-            let _ = timeout_at(until.min(Instant::now() + DECISION_INTERVAL), queued.wake.notified()).await;
-            crowding.accounts.extend(queued.crowded);
-            crowding.is_overdue = arrived.elapsed() >= OVERDUE_AFTER;
+            let turn = self.local_allowances.queued(call.id).ok_or(why)?;
+            let _ = timeout_at(until.min(Instant::now() + DECISION_INTERVAL), turn.notified()).await;
+            crowding.has_waited = arrived.elapsed() >= DECISION_INTERVAL;
         }
     }
 }

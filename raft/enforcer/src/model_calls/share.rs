@@ -1,47 +1,62 @@
-//! Divides the end of a budget, so that one request does not hold all of it while the others time out.
+//! Finds how much of an account other model calls hold, so that a request can leave room for more of them.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
-use only1mcp_domain::ledger::{AccountKey, Limit, headroom};
-use only1mcp_domain::model::{Measure, PeriodKind};
+use only1mcp_domain::State;
+use only1mcp_domain::activity::Hold;
+use only1mcp_domain::ids::NodeId;
+use only1mcp_domain::ledger::AccountKey;
+use parking_lot::Mutex;
 
-/// How many requests should fit into the remainder of a crowded account.
-const SHARES: u8 = 4;
-
-/// What a request has met in the queue. It only grows, so that a new plan fits what was reserved for an earlier one.
+/// The holds of the model calls that run on this node. The local allowances also count calls that have ended and are not
+/// posted yet, with which an agent's next turn does not compete.
 #[derive(Default)]
-pub(crate) struct Crowding {
-    /// The accounts for which other requests have waited too.
-    pub(super) accounts: BTreeSet<AccountKey>,
-    pub(super) is_overdue: bool,
-}
+pub(crate) struct RunningHolds(Mutex<BTreeMap<AccountKey, i128>>);
 
-/// The part of an account's remainder that one request should hold.
-#[derive(Clone, Copy)]
-pub(super) struct Share {
-    pub(super) amount: i128,
-    /// Whether it also applies to a request that fits the remainder.
-    pub(super) is_forced: bool,
-}
-
-impl Share {
-    /// Returns `None` for a rate limit, whose remainder is renewed before a request times out.
-    pub(super) fn of(
-        crowding: Option<&Crowding>,
-        account: &AccountKey,
-        limit: &Limit,
-        left: i128,
-    ) -> Option<Self> {
-        let usable = if limit.measure == Measure::Cost { left - headroom(left) } else { left };
-        let share = match crowding.filter(|crowding| crowding.accounts.contains(account)) {
-            Some(crowding) => Self { amount: usable / i128::from(SHARES), is_forced: crowding.is_overdue },
-            None => Self { amount: usable, is_forced: false },
-        };
-        (limit.period != PeriodKind::Minute).then_some(share)
+impl RunningHolds {
+    pub(crate) fn add(&self, holds: &[Hold]) {
+        self.change(holds, i128::saturating_add);
     }
 
-    /// Returns the output that a request keeps even if its input alone exceeds its share.
-    pub(super) fn output_min(output: u64) -> u64 {
-        output / u64::from(SHARES)
+    pub(crate) fn remove(&self, holds: &[Hold]) {
+        self.change(holds, i128::saturating_sub);
+    }
+
+    fn change(&self, holds: &[Hold], by: fn(i128, i128) -> i128) {
+        let mut all = self.0.lock();
+        for Hold { account, amount, .. } in holds {
+            match by(all.get(account).copied().unwrap_or(0), *amount) {
+                0 => all.remove(account),
+                sum => all.insert(account.clone(), sum),
+            };
+        }
+    }
+}
+
+/// The holds that one request has met. They only grow, so that a new plan fits what was reserved for an earlier one.
+pub(crate) struct Crowding<'a> {
+    node: NodeId,
+    running: &'a RunningHolds,
+    highest: Mutex<BTreeMap<AccountKey, i128>>,
+    /// Whether other nodes have had the time to return what they do not need.
+    pub(super) has_waited: bool,
+}
+
+impl<'a> Crowding<'a> {
+    pub(super) fn new(node: NodeId, running: &'a RunningHolds) -> Self {
+        Self { node, running, highest: Mutex::default(), has_waited: false }
+    }
+
+    /// The allowances of other nodes may be idle, so they count only if the account is evidently busy.
+    pub(super) fn held_by_others(&self, state: &State, account: &AccountKey) -> i128 {
+        let here = self.running.0.lock().get(account).copied().unwrap_or(0);
+        let mut highest = self.highest.lock();
+        if here > 0 || self.has_waited {
+            let lent = state.ledger.accounts.get(account).into_iter().flat_map(|found| &found.lent);
+            let elsewhere = lent.filter(|(node, _)| *node != self.node).map(|(_, lent)| lent.outstanding);
+            let known = highest.entry(account.clone()).or_default();
+            *known = elsewhere.fold(here, i128::saturating_add).max(*known);
+        }
+        highest.get(account).copied().unwrap_or(0)
     }
 }

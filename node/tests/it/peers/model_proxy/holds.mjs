@@ -11,12 +11,29 @@ const limit = (amount) => put({ budgets: [{ id: 'day', amount, period: 'day', me
 await put({ upstreams: [large('a'), large('b', { default_output_tokens: 2_000, refused_fields: ['options.turbo'] })] });
 await own('price set m --model p/m --line uncached_input=1/1M --line cache_read=0.1/1M --line output=10/1M');
 await ok(chat({ multi_agent: { enabled: true } }));
-await limit(1);
 
-for (const [model, expected] of [['a/m', 16_384], ['b/m', 2_000]]) {
-  await ok(chat({ model }));
-  assert.equal(seen.at(-1).body.max_tokens ?? seen.at(-1).body.max_completion_tokens, expected);
+const sentLimit = ({ body } = seen.at(-1)) => body.max_tokens ?? body.max_completion_tokens ?? body.max_output_tokens;
+const unknown = large('d', { models: [{ name: 'm', price_provider: 'p', price_model: 'm' }] });
+await put({ upstreams: [large('c', { preset: 'openai' }), unknown] });
+await limit(200);
+for (const [path, more] of [['chat/completions', prompt()], ['responses', { input: 'hi' }], ['messages', { ...prompt(), max_tokens: 128_000 }]]) {
+  for (const model of path === 'messages' ? ['a/m', 'd/m'] : ['c/m', 'd/m']) {
+    const { headers } = await ok(send(`/v1/${path}`, { ...more, model }));
+    assert.deepEqual([sentLimit(), headers.get('x-only1mcp-output-limit')], [more.max_tokens, null], `${path} ${model}`);
+  }
 }
+await limit(1);
+await ok(chat());
+assert(sentLimit() > 90_000 && sentLimit() < 95_000, `lowered to ${sentLimit()}`);
+await ok(chat({ model: 'b/m' }));
+assert.equal(sentLimit(), 2_000);
+
+// A model that rejects the added limit has a lower one of its own.
+script.push(answers(400, { error: { message: 'max_tokens is too large: 32768. This model supports at most 16384 completion tokens' } }));
+assert.equal((await ok(chat({ model: 'd/m' }))).headers.get('x-only1mcp-output-limit'), null);
+assert.deepEqual(seen.slice(-2).map(sentLimit), [32_768, undefined]);
+script.push(answers(400, { error: { message: 'max_tokens is not supported' } }));
+assert.equal((await chat({ model: 'd/m' })).status, 400);
 
 for (const more of [{ multi_agent: { enabled: true } }, { reasoning: { mode: 'pro' } }]) {
   const { error } = await refused(send('/v1/responses', { model: 'a/m', input: 'hi', ...more }), 403, 'no_bound');

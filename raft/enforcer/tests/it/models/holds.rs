@@ -4,7 +4,7 @@ use only1mcp_cluster::{HeldLimits, ModelDemand, ReportedUsage};
 use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{Digest, UpstreamId};
-use only1mcp_domain::model::{Glob, Measure, PeriodKind, Quota, ResourceQuotas, TenantTier};
+use only1mcp_domain::model::{Glob, Measure, ModelPreset, PeriodKind, Quota, ResourceQuotas, TenantTier};
 use only1mcp_domain::price::ServiceMode;
 use only1mcp_enforcer::RouteKey;
 use tokio::time::{Duration, Instant};
@@ -26,9 +26,7 @@ async fn hold_follows_the_request() {
         (ModelDemand { cache_write: true, ..small() }, 5_500, same),
         (ModelDemand { service: tier("priority"), ..small() }, 9_000, same),
         // LiteLLM #27509: a request without an output limit held the whole budget.
-        (request(1_000, None), 248_760, limits(16_384, true)),
-        (request(80_000, None), 540_000, limits(20_000, true)),
-        (request(200_000, None), 1_091_520, limits(32_768, true)),
+        (request(1_000, None), 963_000, limits(64_000, false)),
         (ModelDemand { service: ServiceMode::default(), ..small() }, 4_500, same),
         (request(1_000, u64::MAX), 963_000, limits(64_000, true)),
         // LiteLLM #40002: holds ignored long-context rates.
@@ -64,15 +62,40 @@ async fn output_is_lowered_to_the_remainder_but_not_below_its_minimum() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn added_output_limit_fits_the_window_beside_the_prompt() {
-    for (context, output, bytes, sent) in [
-        (0, 0, 100, 4_096),
-        (8_000, 8_000, 100, 7_900),
-        (8_000, 8_000, 24_000, 1_000),
-        (100_000, 100_000, 100, 16_384),
+async fn limit_is_added_only_if_the_budget_cannot_pay_for_the_models_maximum() {
+    for (left, context, output, bytes, sent) in [
+        (960_300, 400_000, 64_000, 100, limits(64_000, false)),
+        (960_299, 400_000, 64_000, 100, limits(60_799, true)),
+        (491_820, 400_000, 64_000, 100, limits(32_768, true)),
+        // The window stands in for an unknown maximum, and few models accept a high limit.
+        (1_500_300, 100_000, 0, 100, limits(100_000, false)),
+        (1_500_299, 100_000, 0, 100, limits(32_768, true)),
+        (6_000_300, 0, 0, 100, limits(400_000, false)),
+        (6_000_299, 0, 0, 100, limits(32_768, true)),
+        // An added limit fits the window beside the prompt.
+        (144_000, 8_000, 8_000, 24_000, limits(8_000, false)),
+        (143_999, 8_000, 8_000, 24_000, limits(1_000, true)),
     ] {
-        let world = world(1_000_000, |state| declare_limits(state, context, output)).await;
-        assert_eq!(admitted(&world, request(bytes, None)).await.held_limits(), limits(sent, true));
+        let world = world(left, |state| declare_limits(state, context, output)).await;
+        assert_eq!(admitted(&world, request(bytes, None)).await.held_limits(), sent, "{left}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn self_hosted_server_gets_the_declared_maximum() {
+    let world = world(25_000_000, |state| provider_of(state).preset = ModelPreset::Vllm).await;
+    assert_eq!(admitted(&world, request(100, None)).await.held_limits(), limits(64_000, true));
+}
+
+#[tokio::test(start_paused = true)]
+async fn request_without_a_limit_leaves_half_of_a_rate_limit() {
+    for (tokens, sent) in [(128_200, limits(64_000, false)), (100_000, limits(49_900, true))] {
+        let world = world(25_000_000, |state| {
+            budget(state, "rate", Measure::Tokens, tokens, true);
+            budget_of(state, "rate").period = PeriodKind::Minute;
+        })
+        .await;
+        assert_eq!(admitted(&world, request(400, None)).await.held_limits(), sent);
     }
 }
 

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use only1mcp_cluster::{ModelDemand, Refused};
-use only1mcp_domain::activity::Record;
+use only1mcp_domain::activity::{CallOutcome, Record};
 use only1mcp_domain::decide::Reason;
+use only1mcp_domain::ids::Digest;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{Glob, Measure, Quota};
 use only1mcp_enforcer::{Admitted, ClusterPort as _, Enforcer};
@@ -135,22 +136,45 @@ async fn holds_leave_room_for_tool_calls() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn waiting_requests_share_the_remainder_if_lowered_or_overdue() {
-    for (output, seconds, expected) in
-        [(64_000, 2, vec![1_000; 3]), (4_000, 2, vec![4_000]), (4_000, 31, vec![1_000; 3])]
-    {
-        let world = world(63_000, |_| {}).await;
-        let first = admitted(&world, request(1_000, 4_000)).await;
-        let waiting = [(); 3].map(|()| admit(&world.enforcer, request(1_000, output)));
-        pass(seconds).await;
-        release(first).await;
-        let running =
-            futures_util::future::join_all(waiting.into_iter().filter(Pending::is_finished).map(served))
-                .await;
-        assert_eq!(
-            running.iter().map(|call| call.held_limits().output.unwrap()).collect::<Vec<_>>(),
-            expected
-        );
+async fn competing_requests_are_lowered_to_32_768_tokens_and_then_wait() {
+    let world = world(4_000_000, |_| {}).await;
+    let mut all = Vec::new();
+    for _ in 0..6 {
+        all.push(arrive(&world.enforcer, request(1_000, None)).await);
+    }
+    let last = all.pop().unwrap();
+    let mut running = futures_util::future::join_all(all.into_iter().map(served)).await;
+    let outputs: Vec<_> = running.iter().map(|call| call.held_limits().output.unwrap()).collect();
+    assert_eq!(outputs, [64_000, 64_000, 32_768, 32_768, 32_768]);
+    pass(60).await;
+    assert!(!last.is_finished());
+    release(running.remove(0)).await;
+    assert_eq!(served(last).await.held_limits().output, Some(32_768));
+}
+
+#[tokio::test(start_paused = true)]
+async fn next_turn_on_any_node_does_not_compete_with_the_last() {
+    let world = world(1_100_000, |_| {}).await;
+    let nodes = [world.enforcer.clone(), world.add_node(2).await];
+    for node in [0, 0, 1, 0] {
+        let call = admit(&nodes[node], request(1_000, None)).await.unwrap().unwrap();
+        assert!(!call.held_limits().is_lowered);
+        call.settle(CallOutcome::Success, Digest::default(), 9, &usage(100, 10)).await.unwrap();
+    }
+}
+
+/// At the model's maximum, fifteen of these holds would fill the budget.
+#[tokio::test(start_paused = true)]
+async fn twenty_agents_run_at_once_under_100_usd() {
+    for node_count in [1, 3] {
+        let world = world(100_000_000, |state| declare_limits(state, 1_000_000, 384_000)).await;
+        let nodes = [world.enforcer.clone(), world.add_node(2).await, world.add_node(3).await];
+        world.set_round_trip_ms(20);
+        let agents = nodes[..node_count].iter().cycle().take(20);
+        let all: Vec<_> = agents.map(|node| admit(node, request(200_000, None))).collect();
+        pass(3).await;
+        let running = futures_util::future::join_all(all.into_iter().map(served)).await;
+        assert!(running.iter().all(|call| call.held_limits().output >= Some(32_768)));
     }
 }
 

@@ -34,31 +34,6 @@ async fn request_is_charged_by_its_usage_and_tier() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn crash_charges_the_hold_to_the_model() {
-    let mut world = world(1_000_000, |_| {}).await;
-    let call = admitted(&world, request(1_000, 100)).await;
-    call.sealed().await.unwrap();
-    world.crash().await;
-    pass(1).await;
-    let cost = costs(&world).pop().unwrap();
-    assert_eq!((&*cost.provider, &*cost.model, cost.basis()), ("maker", "l1", CostBasis::Hold));
-    assert_eq!((cost.total().unwrap().0, world.posted()["budget/b"]), (4_500 * MICRO, (4_500 * MICRO, 0)));
-}
-
-#[tokio::test(start_paused = true)]
-async fn crash_charges_no_more_output_than_the_time_allows() {
-    let mut world = world(2_000_000, |_| {}).await;
-    let call = admitted(&world, request(1_000, 64_000)).await;
-    call.sealed().await.unwrap();
-    pass(5).await;
-    world.crash().await;
-    pass(1).await;
-    let (cost, (posted, _)) = (costs(&world).pop().unwrap(), world.posted()["budget/b"]);
-    assert_eq!((cost.total().unwrap().0, cost.basis()), (posted, CostBasis::Hold));
-    assert!((138_000..=153_000).contains(&(posted / MICRO)), "9 to 10 seconds at 1,000 tokens cost {posted}");
-}
-
-#[tokio::test(start_paused = true)]
 async fn idle_node_returns_a_large_allowance_and_keeps_a_small_one() {
     for (bytes, is_kept) in [(100, true), (200_000, false)] {
         let world = world(25_000_000, |_| {}).await;
