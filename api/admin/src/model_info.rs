@@ -56,18 +56,9 @@ impl<'a> PriceMatcher<'a> {
     }
 
     fn info(&self, model: &DeclaredModel) -> pb::ModelInfo {
-        let (provider, name) = self.upstream.priced_as(model);
-        let price = self.book.model_price(self.tenant, provider, name, self.now);
-        let limits = price.map(|price| price.token_limits).unwrap_or_default();
-        let region = self.upstream.model_provider().map_or("", |settings| &settings.region);
-        let regional = format!("{region}/{name}");
-        // A price that somebody set outranks an imported one.
-        let is_regional = !region.is_empty()
-            && model.price_model.is_empty()
-            && price.is_none_or(|price| price.imported)
-            && self.book.model_price(self.tenant, provider, &regional, self.now).is_some();
+        let price = self.book.declared_price(self.tenant, self.upstream, model, self.now);
+        let limits = self.book.priced_limits(self.tenant, self.upstream, model, self.now);
         pb::ModelInfo {
-            regional_price_model: if is_regional { regional } else { String::new() },
             id: model.provider_id().to_owned(),
             price: price.map(|price| price.id.to_string()).unwrap_or_default(),
             context_tokens_max: limits.context,

@@ -2,7 +2,9 @@
 
 use only1mcp_domain::activity::{ModelReport, PromptSize};
 use only1mcp_domain::command::CorrectCost;
-use only1mcp_domain::cost::{Cost, CostCharge, CostKind, CostOwner, CostPosition, CostRecord, PricedLine};
+use only1mcp_domain::cost::{
+    Cost, CostCharge, CostKind, CostOwner, CostPosition, CostRecord, PricedLine, RequestParts,
+};
 use only1mcp_domain::ids::DiscountId;
 use only1mcp_domain::ledger::AccountKey;
 use only1mcp_domain::price::{Amounts, Exchange, ServiceMode};
@@ -28,14 +30,17 @@ pairs! {
 
 messages! {
     Cost <=> log::Cost {
+        groups: optional_parsed,
         caller_tenant: text, principal: text, project: optional_text, cost_center, team, agent: optional_text,
         agent_session, kind: enumeration, item, upstream: text, provider, model, model_answered,
         metering: optional_text, lines: message_list, discounts: message_list, held: usd, at_hold, estimated,
         delivered, composite, budget_models, month as month_ms: number, tags, key: optional_text,
         runs: text_list,
     } + service: ServiceMode { tier as service_tier, speed, geography }
+        + parts: RequestParts { provider_tools, iterations: message_list }
     CostOwner <=> log::CostOwner {
-        cost_center, team, key: optional_text, runs: text_list, declared_agent: optional_text,
+        cost_center, team, key: optional_text, runs: text_list, declared_agent: optional_text, groups: optional_parsed,
+        implied_project: optional_text,
     }
     ModelReport <=> log::ModelReport { prompt: optional_message, unknown_fields }
     PromptSize <=> log::PromptSize { id: raw, tokens, cached_until as cached_until_ms: number }
@@ -52,6 +57,20 @@ messages! {
         adjustment: optional_box, corrects: optional_message,
     }
     CorrectCost <=> log::CorrectCost { tenant: text, record: message, charges: message_list, reason }
+}
+
+impl From<&Amounts> for log::Iteration {
+    fn from(used: &Amounts) -> Self {
+        Self { used: write_amounts(used) }
+    }
+}
+
+impl TryFrom<log::Iteration> for Amounts {
+    type Error = super::DecodeError;
+
+    fn try_from(wire: log::Iteration) -> Decoded<Self> {
+        read_amounts("Iteration.used", &wire.used)
+    }
 }
 
 pub(super) fn write_month(

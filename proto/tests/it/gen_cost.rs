@@ -160,6 +160,7 @@ impl Gen {
                     usd_per_unit: g.exact(),
                     exchange_version: g.number(),
                     currency: g.later(|g| Some(g.rate().currency)),
+                    is_bound: false,
                 }),
             }),
             discounts: Discounts {
@@ -201,8 +202,10 @@ impl Gen {
             estimated: false,
             delivered: false,
             composite: false,
+            parts: Default::default(),
             budget_models: Vec::new(),
             runs: Vec::new(),
+            groups: None,
             service: Default::default(),
             month: self.time(),
             tags: Tags::new(),

@@ -21,6 +21,8 @@ pub struct ModelDemand {
     pub choices: u64,
     /// `None` if the request allows any number.
     pub searches: Option<u64>,
+    /// The memory of a container that it may start.
+    pub container_gb: u64,
     pub cache_write: bool,
     pub cache_write_1h: bool,
     /// As requested.

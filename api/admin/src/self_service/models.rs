@@ -42,9 +42,7 @@ pub(crate) async fn list(
         let is_served = |api: &ModelApi| {
             targets.iter().filter_map(|target| target.upstream.model_provider()).any(|one| one.serves(*api))
         };
-        let (provider, model) = first.upstream.priced_as(&first.model);
-        let price = book.model_price(tenant, provider, model, view.now);
-        let limits = price.map(|price| price.token_limits).unwrap_or_default();
+        let limits = book.priced_limits(tenant, &first.upstream, &first.model, view.now);
         let or = |declared: u64, priced: u64| if declared == 0 { priced } else { declared };
         let is_alias = targets.len() > 1 || first.item != name;
         let usable = targets.iter().map(&outlook).find(|one| one.status() != pb::outlook::Status::Refused);

@@ -269,7 +269,9 @@ fn quantity(meter: Meter, units: u128) -> (String, &'static str) {
         Meter::Second => return (format!("{}.{:03}", units / 1_000, units % 1_000), "Seconds"),
         Meter::UncachedInput | Meter::Output | Meter::Reasoning => "Tokens",
         Meter::CacheRead | Meter::CacheWrite | Meter::CacheWrite1h => "Tokens",
+        Meter::AudioInput | Meter::AudioOutput | Meter::ImageInput | Meter::ImageOutput => "Tokens",
         Meter::Call | Meter::Search => "Requests",
+        Meter::Container => "GB",
         Meter::Byte | Meter::StoredByte => "B",
     };
     (with_point(units.to_string()), unit)

@@ -56,6 +56,8 @@ pub struct ModelHealth {
 pub struct ModelCircuit {
     circuit: Circuit,
     last: Mutex<Last>,
+    /// A premium tier at which the provider has served a request that named none.
+    pub default_tier: std::sync::OnceLock<String>,
 }
 
 #[derive(Default)]

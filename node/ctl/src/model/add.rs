@@ -66,10 +66,10 @@ pub(crate) struct AddArgs {
     /// For azure: a dated API version, instead of the v1 API.
     #[arg(long, default_value = "")]
     api_version: String,
-    /// The tier at which the account serves requests that name none, if it is dearer than the standard one.
+    /// The tier at which the account serves requests that name none. Without it, they are held at the `priority` rate.
     #[arg(long, value_name = "TIER", default_value = "")]
     default_service_tier: String,
-    /// The output limit that a hard budget adds to a request without one. Default: 16384 to 32768, by its size.
+    /// The output limit that a hard budget adds to a request without one. Default: none, if the budget pays for the model's maximum.
     #[arg(long, value_name = "TOKENS")]
     default_output_tokens: Option<u64>,
     /// Refuse requests with this field, such as reasoning.mode. May be repeated.

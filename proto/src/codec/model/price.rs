@@ -33,7 +33,12 @@ wire_enum!(
         Byte,
         StoredByte,
         CacheWrite1h,
-        Search
+        Search,
+        AudioInput,
+        AudioOutput,
+        ImageInput,
+        ImageOutput,
+        Container
     ]
 );
 
@@ -168,7 +173,7 @@ messages! {
     Step <=> model::QuoteStep { from, price: text }
     QuoteRate <=> model::QuoteRate {
         price: text, price_version, unit, steps: message_list, usd_per_unit: text, exchange_version,
-        currency: optional_text,
+        currency: optional_text, is_bound,
     }
     QuoteLine <=> model::QuoteLine { meter: enumeration, bound, rate: optional_message }
 }

@@ -46,6 +46,9 @@ impl Kind for Arc<Metering> {
     }
 
     fn since_level(&self) -> u32 {
+        if self.meters().any(Meter::needs_level_37) {
+            return limits::FEATURE_LEVEL_DEFAULTS;
+        }
         if self.needs_models_level() {
             return limits::release_35::MODELS;
         }

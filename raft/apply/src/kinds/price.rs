@@ -79,6 +79,7 @@ impl Kind for Arc<PriceEntry> {
 
     fn since_level(&self) -> u32 {
         match () {
+            () if self.meters().any(Meter::needs_level_37) => limits::FEATURE_LEVEL_DEFAULTS,
             () if self.imported || self.validity != Validity::default() => limits::RELEASE_36,
             () if self.needs_models_level() => limits::release_35::MODELS,
             () => Self::SINCE_LEVEL,

@@ -4,6 +4,7 @@
 
 use crate::activity::{Admission, ItemKind};
 use crate::agent::AgentId;
+use crate::groups::CallGroups;
 use crate::ids::{ApiKeyId, DiscountId, MeteringId, PriceId, PrincipalId, ProjectId, TenantId, UpstreamId};
 use crate::limits::{COST_TAGS_MAX, LABEL_BYTES_MAX, NAME_BYTES_MAX};
 use crate::model::{Tags, is_tag_key, is_tag_value};
@@ -18,7 +19,7 @@ use crate::time::TimestampMs;
 pub struct PricedLine {
     pub meter: Meter,
     pub units: u64,
-    /// `None` if no price covers the meter. Its amount is zero then.
+    /// `None` if no price covers the meter. Its amount is then zero or provisional.
     pub price: Option<PriceId>,
     pub price_version: u64,
     /// 0 for USD.
@@ -32,16 +33,26 @@ impl PricedLine {
     /// Returns the line of a quote, for the units and their amount.
     pub fn of(line: &QuoteLine, units: u64, pico_usd: PicoUsd) -> Self {
         let rate = line.rate.as_ref();
+        let priced = rate.filter(|_| line.is_priced());
         Self {
             meter: line.meter,
             units,
-            price: rate.map(|rate| rate.price.clone()),
-            price_version: rate.map_or(0, |rate| rate.price_version),
+            price: priced.map(|rate| rate.price.clone()),
+            price_version: priced.map_or(0, |rate| rate.price_version),
             exchange_version: rate.map_or(0, |rate| rate.exchange_version),
             pico_usd,
             exchange: rate.and_then(QuoteRate::exchange),
         }
     }
+}
+
+/// What the price of a model API request depends on, besides its usage and service. Empty before release 37.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct RequestParts {
+    /// The types of the provider's tools that may have a fee.
+    pub provider_tools: Vec<String>,
+    /// The usage of each iteration, if the model ran several times.
+    pub iterations: Vec<Amounts>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -52,6 +63,8 @@ pub struct Cost {
     pub cost_center: String,
     /// Empty before release 24.
     pub team: String,
+    /// The groups that the caller had at the call. `None` before release 37.
+    pub groups: Option<CallGroups>,
     /// See [`crate::State::first_key`].
     pub key: Option<ApiKeyId>,
     /// See [`crate::State::runs_of_call`].
@@ -84,6 +97,7 @@ pub struct Cost {
     pub delivered: bool,
     /// True if a line combines the rates of several iterations, or includes fees of provider tools.
     pub composite: bool,
+    pub parts: RequestParts,
     /// The models whose budgets counted the call, unless that was just `model` or every declared one. Empty before
     /// release 35.
     pub budget_models: Vec<String>,
@@ -125,11 +139,12 @@ impl Cost {
         Ok(Self {
             caller_tenant: admission.caller.tenant.clone(),
             principal: admission.caller.principal.clone(),
-            project: admission.caller.project.clone(),
+            project: admission.caller.project.clone().or_else(|| owner?.implied_project.clone()),
             key: owner.and_then(|owner| owner.key.clone()),
             runs: owner.map(|owner| owner.runs.clone()).unwrap_or_default(),
             cost_center: owner.map_or(cost_center, |owner| &owner.cost_center).to_owned(),
             team: owner.map(|owner| owner.team.clone()).unwrap_or_default(),
+            groups: owner.and_then(|owner| owner.groups.clone()),
             agent: owner
                 .and_then(|owner| owner.declared_agent.as_ref())
                 .or(admission.caller.agent.as_ref())
@@ -149,6 +164,7 @@ impl Cost {
             estimated: false,
             delivered: false,
             composite: false,
+            parts: Default::default(),
             budget_models: Vec::new(),
             service: Default::default(),
             month,

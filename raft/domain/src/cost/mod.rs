@@ -15,7 +15,7 @@ mod parts;
 mod record;
 
 pub use adjustment::{Adjustment, AdjustmentKind, ChargeChange, CorrectCosts, Correction};
-pub use attributed::{Cost, CostSource, PricedLine};
+pub use attributed::{Cost, CostSource, PricedLine, RequestParts};
 pub use basis::CostBasis;
 pub use groups::matches_group;
 pub(crate) use month::provider_scope;

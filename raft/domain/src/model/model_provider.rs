@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::limits;
 use crate::model::{ModelApi, ModelEndpoint, ModelPreset, Upstream};
+use crate::price::ServiceMode;
 use crate::records::{sum, texts};
 
 /// Starts the name of a tool that a provider runs itself, as in `openai__tool.web_search`.
@@ -23,7 +24,7 @@ pub struct ModelProvider {
     pub models: Vec<DeclaredModel>,
     /// The tier at which the account serves a request that names none. Empty: the standard one.
     pub default_service_tier: String,
-    /// The output limit that a hard limit adds to a request without one. 0: it depends on the prompt.
+    /// The output limit that a hard limit adds to a request without one. 0: it depends on the budget.
     pub default_output_tokens: u64,
     /// Requests with one of these fields are refused. A dot separates the name of a nested field.
     pub refused_fields: Vec<String>,
@@ -177,10 +178,22 @@ impl Upstream {
         (non_empty(&model.price_provider).or(vendor).unwrap_or(self.id.as_str()), name)
     }
 
-    /// Returns the geography for prices, if the URL decides it. Vertex AI charges more outside its global endpoint.
-    pub fn model_geography(&self) -> Option<&'static str> {
-        let url = self.urls().next().filter(|_| self.has_preset(ModelPreset::Vertex))?;
-        Some(if url.trim_end_matches('/').ends_with("/locations/global") { "global" } else { REGIONAL })
+    /// Returns the geography for prices, if the provider's address or region decides it.
+    pub fn model_geography(&self) -> Option<&str> {
+        let (provider, url) = (self.model_provider()?, self.urls().next()?);
+        let host = url.split(['/', ':']).nth(3).unwrap_or_default();
+        let name = match provider.preset {
+            ModelPreset::Vertex if url.trim_end_matches('/').ends_with("/locations/global") => Some("global"),
+            ModelPreset::Vertex => Some(REGIONAL),
+            ModelPreset::Bedrock | ModelPreset::BedrockMantle => {
+                let in_host = || host.split('.').skip_while(|label| !label.starts_with("bedrock-")).nth(1);
+                non_empty(&provider.region).or_else(in_host).or(Some("global"))
+            }
+            _ if host == "api.openai.com" => Some("global"),
+            _ => host.strip_suffix(".api.openai.com"),
+        };
+        // Cost records state it.
+        name.map(|name| if ServiceMode::is_name(name) { name } else { "other" })
     }
 
     pub fn has_preset(&self, preset: ModelPreset) -> bool {

@@ -49,6 +49,8 @@ pub struct PriceBook {
     states_currency: bool,
     /// Nodes of older releases rank imported prices like the others, and all must charge the same.
     has_one_rank: bool,
+    /// Some nodes know neither the newest meters nor [`crate::cost::RequestParts`].
+    is_below_37: bool,
 }
 
 /// The records of one tenant.
@@ -64,8 +66,13 @@ pub(super) struct TenantRecords {
 impl PriceBook {
     /// Returns the book of all records in the state.
     pub fn of(state: &State) -> Self {
-        let states_currency = states_currency(state);
-        let mut book = Self { states_currency, has_one_rank: !states_currency, ..Self::default() };
+        let states_currency = state.feature_level() >= crate::limits::RELEASE_36;
+        let mut book = Self {
+            states_currency,
+            has_one_rank: !states_currency,
+            is_below_37: state.feature_level() < crate::limits::FEATURE_LEVEL_DEFAULTS,
+            ..Self::default()
+        };
         state.prices.values().for_each(|record| book.add_price(record.value.clone()));
         state.meterings.values().for_each(|record| book.add_metering(record.value.clone()));
         state.discounts.values().for_each(|record| book.add_discount(record.value.clone()));
@@ -80,7 +87,11 @@ impl PriceBook {
             && one.meterings.ptr_eq(&other.meterings)
             && one.discounts.ptr_eq(&other.discounts)
             && one.rates.ptr_eq(&other.rates)
-            && states_currency(one) == states_currency(other)
+            && one.feature_level() == other.feature_level()
+    }
+
+    pub fn is_below_37(&self) -> bool {
+        self.is_below_37
     }
 
     pub fn add_price(&mut self, entry: Arc<PriceEntry>) {
@@ -199,7 +210,7 @@ impl PriceBook {
     pub(super) fn in_usd(
         &self,
         entry: &Arc<PriceEntry>,
-        Rate { unit, steps }: Rate,
+        Rate { unit, steps, is_bound }: Rate,
         at: TimestampMs,
     ) -> Result<QuoteRate, QuoteError> {
         let currency = Some(entry.currency).filter(|currency| *currency != Currency::USD);
@@ -216,6 +227,7 @@ impl PriceBook {
             usd_per_unit: exchange.map_or(Exact::ONE, |rate| rate.usd_per_unit),
             exchange_version: exchange.map_or(0, |rate| rate.version),
             currency: currency.filter(|_| self.states_currency),
+            is_bound,
         })
     }
 
@@ -287,14 +299,24 @@ impl PriceBook {
         tenant: &TenantId,
         find: impl Fn(&'a TenantRecords) -> Option<T>,
     ) -> Option<T> {
-        [&self.tenants, &self.imported].into_iter().find_map(|rank| {
-            rank.get(tenant).and_then(&find).or_else(|| rank.get(crate::ids::SYSTEM_TENANT).and_then(&find))
-        })
+        first_in(&self.tenants, tenant, &find).or_else(|| self.first_imported(tenant, &find))
+    }
+
+    pub(super) fn first_imported<'a, T>(
+        &'a self,
+        tenant: &TenantId,
+        find: impl Fn(&'a TenantRecords) -> Option<T>,
+    ) -> Option<T> {
+        first_in(&self.imported, tenant, find)
     }
 }
 
-fn states_currency(state: &State) -> bool {
-    state.feature_level() >= crate::limits::RELEASE_36
+fn first_in<'a, T>(
+    rank: &'a BTreeMap<TenantId, TenantRecords>,
+    tenant: &TenantId,
+    find: impl Fn(&'a TenantRecords) -> Option<T>,
+) -> Option<T> {
+    rank.get(tenant).and_then(&find).or_else(|| rank.get(crate::ids::SYSTEM_TENANT).and_then(&find))
 }
 
 impl TenantRecords {

@@ -36,7 +36,7 @@ pub struct Costed {
     pub total: PicoUsd,
     /// Meters whose usage exceeds the declared bound. It is charged in full and reported as an overrun.
     pub over_bound: Vec<Meter>,
-    /// Meters that the call uses and that have no price. Never under a hard limit on cost.
+    /// Meters that the call uses and that have no price. Under a hard limit on cost, they are charged at a bound.
     pub unpriced: Vec<Meter>,
     /// True if the usage of a meter is unknown, so that it costs its bound.
     pub at_hold: bool,
@@ -87,10 +87,8 @@ impl Quote {
             if line.bound.is_some_and(|bound| units > bound) {
                 costed.over_bound.push(meter);
             }
-            let Some(rate) = &line.rate else {
-                costed.unpriced.push(meter);
-                continue;
-            };
+            costed.unpriced.extend((!line.is_priced()).then_some(meter));
+            let Some(rate) = &line.rate else { continue };
             // Source: specification, "Cost Attribution Engine": tokens and compute are discounted.
             let factor = match meter.class() {
                 CostClass::Token | CostClass::Compute => discounted,

@@ -136,10 +136,15 @@ impl PriceEntry {
 
     /// Whether the entry needs the feature level of model APIs.
     pub fn needs_models_level(&self) -> bool {
-        let mut meters = self.lines.iter().map(|line| line.meter).chain(self.free.iter().copied());
         !self.variants.is_empty()
             || self.token_limits != TokenLimits::default()
-            || meters.any(Meter::needs_models_level)
+            || self.meters().any(Meter::needs_models_level)
+    }
+
+    /// Returns the meters that it names, also in variants. They may repeat.
+    pub fn meters(&self) -> impl Iterator<Item = Meter> {
+        let lines = self.lines.iter().chain(self.variants.iter().flat_map(|variant| &variant.lines));
+        lines.map(|line| line.meter).chain(self.free.iter().copied())
     }
 
     /// Checks that no other entry of the tenant is valid for the same subject from the same time.

@@ -65,6 +65,14 @@ meters! {
     CacheWrite1h = 10, "cache_write_1h", Token;
     /// Web searches that a model provider ran.
     Search = 11, "search", Compute;
+    /// Uncached input tokens of audio.
+    AudioInput = 12, "audio_input", Token;
+    AudioOutput = 13, "audio_output", Token;
+    /// Uncached input tokens of images, if the provider counts them separately.
+    ImageInput = 14, "image_input", Token;
+    ImageOutput = 15, "image_output", Token;
+    /// Containers that a model provider started to run code. Units: gigabytes of their memory.
+    Container = 16, "container", Compute;
 }
 
 impl Meter {
@@ -86,9 +94,23 @@ impl Meter {
         !Self::ORIGINAL.contains(&self)
     }
 
+    pub fn needs_level_37(self) -> bool {
+        self > Self::Search
+    }
+
     /// Returns the bound on a list of these meters. Rejections state it, so it is unchanged for lists of earlier levels.
-    pub fn count_max(mut listed: impl Iterator<Item = Self>) -> usize {
-        if listed.any(Self::needs_models_level) { Self::ALL.len() } else { Self::ORIGINAL.len() }
+    pub fn count_max(listed: impl Iterator<Item = Self>) -> usize {
+        match listed.max() {
+            Some(last) if last.needs_level_37() => Self::ALL.len(),
+            Some(last) if last.needs_models_level() => Self::Search as usize + 1,
+            _ => Self::ORIGINAL.len(),
+        }
+    }
+
+    /// For other tokens than plain input and output, returns which of these two they are a kind of.
+    pub fn text_meter(self) -> Option<Self> {
+        let text = if self.is_input() { Self::UncachedInput } else { Self::Output };
+        (self.is_token() && self != text).then_some(text)
     }
 
     pub fn is_token(self) -> bool {
@@ -97,7 +119,15 @@ impl Meter {
 
     /// Whether the meter counts input tokens, cached or not.
     pub fn is_input(self) -> bool {
-        matches!(self, Self::UncachedInput | Self::CacheRead | Self::CacheWrite | Self::CacheWrite1h)
+        matches!(
+            self,
+            Self::UncachedInput
+                | Self::CacheRead
+                | Self::CacheWrite
+                | Self::CacheWrite1h
+                | Self::AudioInput
+                | Self::ImageInput
+        )
     }
 
     /// Whether the gateway counts the meter itself, without regard to the response.
@@ -130,6 +160,13 @@ impl Amounts {
     pub fn with(mut self, meter: Meter, units: u64) -> Self {
         self.set(meter, units);
         self
+    }
+
+    /// Moves up to `units` from one meter to another.
+    pub fn moved(self, from: Meter, to: Meter, units: u64) -> Self {
+        let Some(all) = self.get(from) else { return self };
+        let units = units.min(all);
+        self.with(from, all - units).with(to, self.get(to).unwrap_or(0).saturating_add(units))
     }
 
     /// Returns the smaller number of each meter. A number that only one of them has is taken.
@@ -167,6 +204,12 @@ impl Amounts {
     }
 }
 
+impl FromIterator<(Meter, u64)> for Amounts {
+    fn from_iter<I: IntoIterator<Item = (Meter, u64)>>(units: I) -> Self {
+        units.into_iter().fold(Self::default(), |all, (meter, units)| all.with(meter, units))
+    }
+}
+
 impl std::fmt::Debug for Amounts {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_map().entries(self.iter()).finish()
@@ -193,6 +236,11 @@ mod tests {
             (9, "stored_byte"),
             (10, "cache_write_1h"),
             (11, "search"),
+            (12, "audio_input"),
+            (13, "audio_output"),
+            (14, "image_input"),
+            (15, "image_output"),
+            (16, "container"),
         ];
         assert_eq!(all, expected);
         for (position, meter) in Meter::ALL.into_iter().enumerate() {
@@ -200,7 +248,7 @@ mod tests {
             assert_eq!(Meter::from_number(meter.number()), Some(meter));
             assert_eq!(Meter::parse(meter.code()), Some(meter));
         }
-        assert_eq!((Meter::from_number(0), Meter::from_number(12), Meter::parse("Call")), (None, None, None));
+        assert_eq!((Meter::from_number(0), Meter::from_number(17), Meter::parse("Call")), (None, None, None));
     }
 
     #[test]
@@ -214,8 +262,8 @@ mod tests {
     #[test]
     fn totals_count_tokens_only_and_detect_overflow() {
         let all = Meter::ALL.into_iter().fold(Amounts::default(), |all, meter| all.with(meter, 10));
-        assert_eq!((all.tokens(), all.input_tokens()), (Ok(60), Ok(40)));
+        assert_eq!((all.tokens(), all.input_tokens()), (Ok(100), Ok(60)));
         let over = all.with(Meter::Output, u64::MAX);
-        assert_eq!((over.tokens(), over.input_tokens()), (Err(Overflow), Ok(40)));
+        assert_eq!((over.tokens(), over.input_tokens()), (Err(Overflow), Ok(60)));
     }
 }

@@ -76,8 +76,12 @@ impl Metering {
 
     /// Whether the metering needs the feature level of model APIs.
     pub fn needs_models_level(&self) -> bool {
-        self.usage.iter().any(|(meter, _)| meter.needs_models_level())
-            || self.bounds.iter().any(|(meter, _)| meter.needs_models_level())
+        self.meters().any(Meter::needs_models_level)
+    }
+
+    /// Returns the meters that it reads or bounds. They may repeat.
+    pub fn meters(&self) -> impl Iterator<Item = Meter> {
+        self.usage.iter().map(|(meter, _)| *meter).chain(self.bounds.iter().map(|(meter, _)| meter))
     }
 
     /// Checks the metering.

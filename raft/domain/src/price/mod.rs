@@ -16,7 +16,8 @@
 //! (`cost.rs`).
 //!
 //! **Model API requests** have no metering. They bring their own bounds (`model_call.rs`), and their size and service
-//! select among the variants of the model's price (`variant.rs`, `model_rate.rs`).
+//! select among the variants of the model's price (`variant.rs`, `model_rate.rs`). What that price lacks follows
+//! from the imported one or from `published.rs` (`model_prices.rs`).
 //!
 //! **Tiers are marginal.** A tier counts the units of its own meter that the tenant used this month under
 //! that price; the units of a call that crosses a tier are split there. A volume discount counts the month's tokens the
@@ -41,9 +42,11 @@ mod meter;
 mod metering;
 mod model_call;
 mod model_iterations;
+mod model_prices;
 mod model_rate;
 mod models;
 mod names;
+mod published;
 mod quote;
 #[cfg(test)]
 mod quote_tests;
@@ -70,6 +73,7 @@ pub use metering::{Metering, UsageSource};
 pub use model_call::{ModelBounds, ModelPricing, ModelSettlement};
 pub use models::ModelQuote;
 pub use names::model_of;
+pub use published::is_premium;
 pub use quote::{Quote, QuoteError, QuoteLine, QuoteRate, Step};
 pub use tool_fees::ToolFees;
 pub use usage::{Counted, Usage, read_usage};

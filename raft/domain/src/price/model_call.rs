@@ -1,23 +1,27 @@
 //! Quotes a model API request: for its bounds before it is sent, and for its reported usage afterwards.
 //! Only the model's price applies, never that of a tool pattern.
 
-use std::sync::Arc;
-
-use crate::cost::{Cost, UsedBefore};
+use crate::cost::{Cost, PricedLine, UsedBefore};
 use crate::ids::TenantId;
+use crate::price::model_prices::Prices;
 use crate::price::model_rate::Rate;
-use crate::price::names::split_release;
 use crate::price::variant::Selector;
-use crate::price::{
-    Amounts, Meter, PriceBook, PriceEntry, Quote, QuoteError, QuoteLine, QuoteRate, ServiceMode,
-};
+use crate::price::{Amounts, Meter, PriceBook, Quote, QuoteError, QuoteLine, QuoteRate, ServiceMode};
 use crate::time::TimestampMs;
 
 /// Meters that share a bound: only the response says how the units are split among them.
-const GROUPS: [&[Meter]; 6] = [
-    &[Meter::UncachedInput, Meter::CacheRead, Meter::CacheWrite, Meter::CacheWrite1h],
-    &[Meter::Output, Meter::Reasoning],
+const GROUPS: [&[Meter]; 7] = [
+    &[
+        Meter::UncachedInput,
+        Meter::CacheRead,
+        Meter::CacheWrite,
+        Meter::CacheWrite1h,
+        Meter::AudioInput,
+        Meter::ImageInput,
+    ],
+    &[Meter::Output, Meter::Reasoning, Meter::AudioOutput, Meter::ImageOutput],
     &[Meter::Search],
+    &[Meter::Container],
     &[Meter::Call],
     &[Meter::Second],
     &[Meter::Byte],
@@ -30,6 +34,8 @@ pub struct ModelBounds {
     /// Of all choices, including reasoning.
     pub output_tokens: u64,
     pub searches: u64,
+    /// The memory of a container that it may start.
+    pub container_gb: u64,
     /// Whether the request may write to the cache.
     pub cache_write: bool,
     pub cache_write_1h: bool,
@@ -42,11 +48,18 @@ impl ModelBounds {
         match meter {
             Meter::CacheWrite if !self.cache_write && !self.cache_write_1h => Some(0),
             Meter::CacheWrite1h if !self.cache_write_1h => Some(0),
-            Meter::UncachedInput | Meter::CacheRead | Meter::CacheWrite | Meter::CacheWrite1h => {
-                Some(self.input_tokens)
+            // Requests with audio are refused.
+            Meter::AudioInput => Some(0),
+            Meter::UncachedInput
+            | Meter::CacheRead
+            | Meter::CacheWrite
+            | Meter::CacheWrite1h
+            | Meter::ImageInput => Some(self.input_tokens),
+            Meter::Output | Meter::Reasoning | Meter::AudioOutput | Meter::ImageOutput => {
+                Some(self.output_tokens)
             }
-            Meter::Output | Meter::Reasoning => Some(self.output_tokens),
             Meter::Search => Some(self.searches),
+            Meter::Container => Some(self.container_gb),
             Meter::Call => Some(1),
             Meter::Second | Meter::Byte | Meter::StoredByte => None,
         }
@@ -71,26 +84,11 @@ pub struct ModelPricing<'a> {
 pub struct ModelSettlement {
     pub quote: Quote,
     pub service: ServiceMode,
-    /// True if the base price stands in for a tier or a speed that has no variant.
-    pub estimated: bool,
 }
 
 impl PriceBook {
-    /// Returns the price of a model, or else of its name without the release date.
-    pub fn model_price(
-        &self,
-        tenant: &TenantId,
-        provider: &str,
-        model: &str,
-        at: TimestampMs,
-    ) -> Option<&Arc<PriceEntry>> {
-        self.own_first(tenant, |own| {
-            own.model(provider, model, at).or_else(|| own.model(provider, split_release(model).0, at))
-        })
-    }
-
     /// Returns the quote to hold. It has input and output once each, at the dearest rate that the request can reach.
-    /// Errors: if `hard`, a reachable meter without a price or a bound, or a requested service without a variant.
+    /// Errors: if `hard`, a reachable meter without a price or a bound.
     /// INVARIANT: P1, with [`Quote::hold_for_any_split`]
     pub fn model_hold(
         &self,
@@ -98,15 +96,12 @@ impl PriceBook {
         bounds: &ModelBounds,
         hard: bool,
     ) -> Result<Quote, QuoteError> {
-        let prices = Prices::of(self, of);
-        if hard && prices.entry.is_some_and(|entry| entry.lacks_variant(&bounds.service)) {
-            return Err(QuoteError::NoVariant);
-        }
-        let requests = prices
-            .entry
-            .map(|entry| entry.reachable_by(bounds.input_tokens, &bounds.service))
-            .unwrap_or_default();
-        let is_reachable = |meter: &Meter| prices.has_line(*meter, bounds.of(*meter));
+        let prices = Prices::of(self, of, &bounds.service.geography);
+        let requests = prices.reachable_by(bounds.input_tokens, &bounds.service);
+        // Media without a rate of its own costs no more than text.
+        let has_rate = |meter: Meter| prices.entries().any(|entry| entry.prices(meter));
+        let is_as_text = |meter: Meter| meter.is_token() && meter.needs_level_37() && !has_rate(meter);
+        let is_reachable = |meter: &Meter| prices.has_line(*meter, bounds.of(*meter)) && !is_as_text(*meter);
         let mut lines = Vec::new();
         for group in GROUPS {
             let meters: Vec<Meter> = group.iter().copied().filter(is_reachable).collect();
@@ -114,7 +109,9 @@ impl PriceBook {
             let (meter, rate) =
                 prices.dearest(&meters, &requests).map_or((first, None), |(meter, rate)| (meter, Some(rate)));
             let (bound, rate) = (bounds.of(meter), prices.in_usd(meter, rate));
-            let rate = if hard { Some(rate?) } else { rate.ok() };
+            // The tool's own fee may cover its container: see `ToolFees`.
+            let rate = if hard && meter != Meter::Container { Some(rate?) } else { rate.ok() };
+            let rate = rate.map(|rate| QuoteRate { is_bound: false, ..rate });
             if hard && bound.is_none() {
                 return Err(QuoteError::NoBound { meter });
             }
@@ -132,55 +129,72 @@ impl PriceBook {
         requested: &ServiceMode,
         served: &ServiceMode,
     ) -> ModelSettlement {
-        let (prices, service) = (Prices::of(self, of), served.or(requested));
+        let service = served.or(requested);
+        let prices = Prices::of(self, of, &service.geography);
         let input = if used.iter().any(|(meter, _)| meter.is_input()) { *used } else { held.bounds() };
         let mut lines = prices.lines_for(used, &input, &service);
-        for group in GROUPS.into_iter().filter(|group| group.iter().all(|meter| used.get(*meter).is_none())) {
-            lines.extend(held.lines.iter().filter(|line| group.contains(&line.meter)).cloned());
+        for group in GROUPS {
+            let Some(held) = held.lines.iter().find(|line| group.contains(&line.meter)) else { continue };
+            if group.iter().all(|meter| used.get(*meter).is_none()) {
+                lines.push(held.clone());
+            }
+            // INVARIANT: P1. A rate that nobody knows never takes a call beyond its hold.
+            let Some(most) = &held.rate else { continue };
+            let rates = lines
+                .iter_mut()
+                .filter(|line| group.contains(&line.meter))
+                .filter_map(|line| line.rate.as_mut());
+            for rate in
+                rates.filter(|rate| rate.is_bound && Rate::from(&**rate).rank() > Rate::from(most).rank())
+            {
+                *rate = QuoteRate { is_bound: true, ..most.clone() };
+            }
         }
-        let estimated =
-            used.tokens() != Ok(0) && prices.entry.is_some_and(|entry| entry.lacks_variant(&service));
-        ModelSettlement { quote: prices.quote(lines), service, estimated }
+        ModelSettlement { quote: prices.quote(lines), service }
     }
 
-    /// Quotes a recorded request again. Returns `None` if the record does not say which rates apply.
+    /// Quotes a recorded request again. Returns `None` if it had a price, and the record does not say which rates apply.
     pub(super) fn model_recorded(&self, of: &ModelPricing<'_>, cost: &Cost) -> Option<Quote> {
-        let (prices, mut used) = (Prices::of(self, of), cost.usage());
-        if cost.composite || (cost.at_hold && prices.entry.is_some_and(|entry| !entry.variants.is_empty())) {
+        let (prices, mut used) = (Prices::of(self, of, &cost.service.geography), cost.usage());
+        let lacks_parts =
+            cost.composite && cost.parts.provider_tools.is_empty() && cost.parts.iterations.is_empty();
+        let is_unclear =
+            lacks_parts || (cost.at_hold && prices.entries().any(|entry| !entry.variants.is_empty()));
+        if is_unclear && cost.lines.iter().any(|line| line.meter.is_token() && line.price.is_some()) {
             return None;
         }
         if used.tokens() != Ok(0) {
             used.set(Meter::Call, 1);
         }
-        Some(prices.quote(prices.lines_for(&used, &used, &cost.service)))
+        let quote = prices.quote(prices.lines_for(&used, &used, &cost.service));
+        let mut settled = ModelSettlement { quote, service: cost.service.clone() };
+        self.price_iterations(of, &mut settled, &cost.parts.iterations);
+        self.tool_fees(of, cost.upstream.as_str(), &cost.parts.provider_tools).add_to(of, &mut settled.quote);
+        let mut lines = settled.quote.lines;
+        lines.retain(|line| !lacks_parts || line.meter != Meter::Call);
+        // A tool is charged either by request or by container, which leaves the other meter free.
+        let priced =
+            lines.iter().filter(|line| line.is_priced() && !lacks_parts).find_map(|line| line.rate.clone());
+        let free = priced.map(|rate| QuoteRate { steps: Vec::new(), ..rate });
+        for &PricedLine { meter, units, .. } in cost.lines.iter().filter(|line| line.price.is_none()) {
+            if lines.iter().all(|line| line.meter != meter) {
+                lines.push(QuoteLine { meter, bound: Some(units), rate: free.clone() });
+            }
+        }
+        Some(prices.quote(lines))
     }
 }
 
-/// The records that price one request.
-struct Prices<'a> {
-    book: &'a PriceBook,
-    of: ModelPricing<'a>,
-    entry: Option<&'a Arc<PriceEntry>>,
-}
-
-impl<'a> Prices<'a> {
-    fn of(book: &'a PriceBook, of: &ModelPricing<'a>) -> Self {
-        Self { book, of: *of, entry: book.model_price(of.tenant, of.provider, of.model, of.at) }
-    }
-
+impl Prices<'_> {
     /// Input always has a line, so that every record names its price. What the gateway counts needs no price.
     fn has_line(&self, meter: Meter, units: Option<u64>) -> bool {
-        let is_charged = |entry: &Arc<PriceEntry>| {
-            let of_variants = entry.variants.iter().flat_map(|variant| &variant.lines);
-            entry.lines.iter().chain(of_variants).any(|line| line.meter == meter)
+        let is_charged = || {
+            self.entry
+                .is_some_and(|entry| entry.meters().any(|one| one == meter && !entry.free.contains(&one)))
         };
+        let is_supported = !(meter.needs_level_37() && self.book.is_below_37());
         meter == Meter::UncachedInput
-            || (units != Some(0) && (!meter.is_counted() || self.entry.is_some_and(is_charged)))
-    }
-
-    fn rate(&self, meter: Meter, request: Selector<'_>) -> Option<Rate> {
-        let entry = self.entry?;
-        self.of.used_before.rate(entry, meter, |used| entry.rate_for(meter, request, used))
+            || (units != Some(0) && is_supported && (!meter.is_counted() || is_charged()))
     }
 
     /// Returns the first of the dearest meters; `None` if any rate is unknown.
@@ -204,11 +218,6 @@ impl<'a> Prices<'a> {
             rate: self.in_usd(meter, self.rate(meter, request)).ok(),
         };
         used.iter().filter(|(meter, units)| self.has_line(*meter, Some(*units))).map(line).collect()
-    }
-
-    fn in_usd(&self, meter: Meter, rate: Option<Rate>) -> Result<QuoteRate, QuoteError> {
-        let (entry, rate) = self.entry.zip(rate).ok_or(QuoteError::NoPrice { meter })?;
-        self.book.in_usd(entry, rate, self.of.at)
     }
 
     fn quote(&self, mut lines: Vec<QuoteLine>) -> Quote {

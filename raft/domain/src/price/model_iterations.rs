@@ -1,6 +1,7 @@
 //! Prices a request in which the model ran several times. The input of each iteration selects its own variant.
 
 use crate::money::Exact;
+use crate::price::model_prices::Prices;
 use crate::price::model_rate::Rate;
 use crate::price::tier::pieces;
 use crate::price::variant::Selector;
@@ -18,13 +19,12 @@ impl PriceBook {
         if iterations.len() < 2 {
             return false;
         }
-        let entry = self.model_price(of.tenant, of.provider, of.model, of.at);
-        let Some(entry) = entry.filter(|entry| entry.variants.iter().any(|variant| variant.input_above > 0))
-        else {
+        let prices = Prices::of(self, of, &settled.service.geography);
+        if prices.entries().flat_map(|entry| &entry.variants).all(|variant| variant.input_above == 0) {
             return false;
-        };
+        }
         let service = settled.service.names();
-        for line in settled.quote.lines.iter_mut().filter(|line| line.meter.is_token()) {
+        for line in settled.quote.lines.iter_mut().filter(|line| line.meter.is_token() && line.is_priced()) {
             let (meter, mut left) = (line.meter, line.bound.unwrap_or(0));
             let before = of.used_before.all.get(meter).unwrap_or(0);
             let parts = iterations.iter().enumerate().map(|(position, used)| {
@@ -32,7 +32,7 @@ impl PriceBook {
                 let units = if is_last { left } else { used.get(meter).unwrap_or(0).min(left) };
                 left -= units;
                 let request = Selector { input_tokens: used.input_tokens().ok()?, service };
-                Some((units, of.used_before.rate(entry, meter, |used| entry.rate_for(meter, request, used))?))
+                Some((units, prices.rate(meter, request)?))
             });
             let joined = parts.collect::<Option<Vec<_>>>().and_then(|parts| join(before, parts));
             if let Some((rate, joined)) = line.rate.as_mut().zip(joined) {
@@ -61,5 +61,5 @@ fn join(mut from: u64, parts: Vec<(u64, Rate)>) -> Option<Rate> {
             from = from.checked_add(count)?;
         }
     }
-    Some(Rate { unit, steps })
+    Some(Rate { unit, steps, is_bound: false })
 }

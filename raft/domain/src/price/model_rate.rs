@@ -1,33 +1,43 @@
-//! Finds the rate of one meter in a model API request: in a variant, in the base price, or from a related meter.
+//! The rate of one meter that a price states for a model API request, in a variant or in its base lines.
 
-use std::collections::BTreeSet;
-use std::num::NonZeroU64;
+use std::num::{NonZeroU64, NonZeroU128};
 
 use crate::cost::UsedBefore;
 use crate::limits::DECIMAL_SCALE_MAX;
-use crate::money::{Exact, Wide};
+use crate::money::{Exact, Wide, mul_div_ceil};
 use crate::price::tier::reachable;
 use crate::price::variant::Selector;
-use crate::price::{Meter, PriceEntry, PriceLine, PriceVariant, ServiceMode, Step};
+use crate::price::{Meter, PriceEntry, PriceLine, PriceVariant, QuoteRate, Step};
 
-/// Tiers and speeds that never cost more than the base price.
-const WITHOUT_SURCHARGE: [&str; 7] =
-    ["", "default", "standard", "standard_only", "on_demand", "flex", "batch"];
+/// A price that follows from a ratio is rounded up to so many decimal places, which leaves room for factors.
+const RATIO_SCALE: u8 = 20;
 
 /// A rate in the currency of its entry. A free meter has no steps.
 pub(super) struct Rate {
     pub unit: u64,
     pub steps: Vec<Step>,
+    /// See [`QuoteRate::is_bound`].
+    pub is_bound: bool,
+}
+
+impl From<&QuoteRate> for Rate {
+    fn from(rate: &QuoteRate) -> Self {
+        Self { unit: rate.unit, steps: rate.steps.clone(), is_bound: rate.is_bound }
+    }
 }
 
 impl Rate {
-    pub(super) const FREE: Self = Self { unit: 1, steps: Vec::new() };
+    pub(super) const FREE: Self = Self { unit: 1, steps: Vec::new(), is_bound: false };
+
+    pub(super) fn each(price: Exact) -> Self {
+        Self { steps: vec![Step { from: 0, price }], ..Self::FREE }
+    }
 
     pub(super) fn of(lines: &[PriceLine], meter: Meter, used: u64) -> Option<Self> {
         let lines: Vec<&PriceLine> = lines.iter().filter(|line| line.meter == meter).collect();
         let left = reachable(&lines, |line| line.tier_from, used);
         let steps = left.map(|line| Step { from: line.tier_from, price: line.price }).collect();
-        Some(Self { unit: lines.first()?.unit, steps })
+        Some(Self { unit: lines.first()?.unit, steps, is_bound: false })
     }
 
     /// Returns `None` if a product has too many digits to be exact.
@@ -39,15 +49,39 @@ impl Rate {
         Some(self)
     }
 
+    /// Returns the bound of a rate that is at most `factor` times this one. What is free stays free.
+    pub(super) fn at_most(self, factor: Exact) -> Option<Self> {
+        Self { is_bound: !self.steps.is_empty(), ..self }.times(factor)
+    }
+
+    /// Multiplies it by `part / whole`.
+    pub(super) fn times_ratio(mut self, part: &Self, whole: &Self) -> Option<Self> {
+        let scaled = |number: Exact, scale: u8| {
+            number.digits().checked_mul(10_u128.pow((scale - number.scale()).into()))
+        };
+        let (above, below) = (part.highest_price().unwrap_or_default(), whole.highest_price()?);
+        let common = above.scale().max(below.scale());
+        let numerator = scaled(above, common)?.checked_mul(whole.unit.into())?;
+        let denominator = NonZeroU128::new(scaled(below, common)?.checked_mul(part.unit.into())?)?;
+        for Step { price, .. } in &mut self.steps {
+            let scale = price.scale().max(RATIO_SCALE);
+            *price =
+                Exact::from_parts(mul_div_ceil(scaled(*price, scale)?, numerator, denominator).ok()?, scale)
+                    .ok()?;
+        }
+        Some(self)
+    }
+
     fn highest_price(&self) -> Option<Exact> {
         self.steps.iter().map(|step| step.price).max()
     }
 
-    /// Returns the dearest tier as the price of all units.
+    /// Returns the rate to hold: the dearest tier as the price of all units.
     pub(super) fn flattened(&self) -> Self {
         Self {
             unit: self.unit,
             steps: self.highest_price().map(|price| Step { from: 0, price }).into_iter().collect(),
+            is_bound: false,
         }
     }
 
@@ -76,19 +110,8 @@ impl UsedBefore {
     }
 }
 
-/// Returns the meter and the factor that price `meter` if it has no price of its own.
-fn default_of(meter: Meter) -> Option<(Meter, Exact)> {
-    match meter {
-        Meter::Reasoning => Some((Meter::Output, Exact::ONE)),
-        Meter::CacheRead | Meter::CacheWrite => Some((Meter::UncachedInput, Exact::ONE)),
-        // Source: Anthropic, "Prompt caching".
-        Meter::CacheWrite1h => Some((Meter::UncachedInput, Exact::from(2))),
-        _ => None,
-    }
-}
-
 impl PriceEntry {
-    /// Returns the rate of `meter` after `used` units this month; `None` if it is unknown.
+    /// Returns the rate of `meter` after `used` units this month; `None` if the entry states none.
     pub(super) fn rate_for(&self, meter: Meter, request: Selector<'_>, used: u64) -> Option<Rate> {
         let matching = self.variants.iter().filter(|variant| meter.is_token() && variant.matches(request));
         matching
@@ -98,10 +121,13 @@ impl PriceEntry {
 
     /// The narrowest variant that prices the meter applies. Of several, none narrower than another, the dearest does.
     fn rate_before_factors(&self, meter: Meter, request: Selector<'_>, used: u64) -> Option<Rate> {
-        let is_free = self.free.contains(&meter);
         // Price lists leave these out of variants, although providers derive them from the variant's rates.
-        let derived =
-            default_of(meter).filter(|_| !is_free && matches!(meter, Meter::Reasoning | Meter::CacheWrite1h));
+        let derived = match meter {
+            Meter::Reasoning => Some((Meter::Output, Exact::ONE)),
+            Meter::CacheWrite1h => Some((Meter::UncachedInput, Exact::from(2))),
+            _ => None,
+        };
+        let derived = derived.filter(|_| self.lines.iter().any(|line| line.meter == meter));
         let rate_in = |variant: &PriceVariant| {
             Rate::of(&variant.lines, meter, used).or_else(|| {
                 derived.and_then(|(other, factor)| Rate::of(&variant.lines, other, used)?.times(factor))
@@ -115,55 +141,23 @@ impl PriceEntry {
             .filter_map(rate_in)
             .max_by_key(Rate::rank)
             .or_else(|| Rate::of(&self.lines, meter, used))
-            .or_else(|| is_free.then_some(Rate::FREE))
-            .or_else(|| {
-                let (other, factor) = default_of(meter)?;
-                self.rate_before_factors(other, request, used)?.times(factor)
-            })
+            .or_else(|| self.free.contains(&meter).then_some(Rate::FREE))
     }
 
-    /// Returns a selector for each combination of variants that a request can be billed at. A provider may fall back to
-    /// its standard service, and takes an unnamed geography from the settings of the account.
-    pub(super) fn reachable_by<'a>(
-        &'a self,
-        input_tokens: u64,
-        requested: &'a ServiceMode,
-    ) -> Vec<Selector<'a>> {
-        let names = |requested: &'a str, field: fn(&ServiceMode) -> &str| -> BTreeSet<&'a str> {
-            let priced = self.variants.iter().map(|variant| field(&variant.service));
-            // Providers have several names for the standard service, and may answer with another.
-            let is_reachable =
-                |name: &&str| requested.is_empty() || *name == requested || WITHOUT_SURCHARGE.contains(name);
-            priced.filter(is_reachable).chain([""]).collect()
-        };
-        let or_standard = |name: &'a str| if name.is_empty() { "standard" } else { name };
-        let tiers = names(or_standard(&requested.tier), |mode| mode.tier.as_str());
-        let speeds = names(or_standard(&requested.speed), |mode| mode.speed.as_str());
-        let geographies = names(&requested.geography, |mode| mode.geography.as_str());
-        let sizes = self.variants.iter().map(|variant| variant.input_above.saturating_add(1));
-        let sizes: BTreeSet<u64> = sizes.filter(|size| *size <= input_tokens).chain([1]).collect();
-        let mut all = Vec::new();
-        for &tier in &tiers {
-            for &speed in &speeds {
-                for &geography in &geographies {
-                    all.extend(
-                        sizes.iter().map(|&input_tokens| Selector {
-                            input_tokens,
-                            service: [tier, speed, geography],
-                        }),
-                    );
-                }
+    /// Returns the request without the properties for which the entry has no variant.
+    pub(super) fn covered<'a>(&self, mut request: Selector<'a>) -> Selector<'a> {
+        if self.variants.iter().all(|variant| variant.input_above == 0) {
+            request.input_tokens = 1;
+        }
+        for (position, name) in request.service.iter_mut().enumerate() {
+            if self
+                .variants
+                .iter()
+                .all(|variant| variant.service.names().get(position).copied() != Some(*name))
+            {
+                *name = "";
             }
         }
-        all
-    }
-
-    /// Whether `service` names a tier or a speed that may cost more than the entry says.
-    pub(super) fn lacks_variant(&self, service: &ServiceMode) -> bool {
-        let lacks = |field: fn(&ServiceMode) -> &str| {
-            !WITHOUT_SURCHARGE.contains(&field(service))
-                && self.variants.iter().all(|variant| field(&variant.service) != field(service))
-        };
-        !self.lines.is_empty() && (lacks(|mode| mode.tier.as_str()) || lacks(|mode| mode.speed.as_str()))
+        request
     }
 }

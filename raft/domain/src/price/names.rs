@@ -78,6 +78,11 @@ fn without_host(name: &str) -> &str {
     name
 }
 
+/// Returns the maker's name of a model, without its release.
+pub(super) fn family_name(name: &str) -> &str {
+    split_release(without_host(name.strip_suffix("@default").unwrap_or(name))).0
+}
+
 /// Whether two names refer to one model. Different releases are different models.
 /// `apply` depends on the result, so a change needs a feature level.
 pub(super) fn is_same_model(one: &str, other: &str) -> bool {

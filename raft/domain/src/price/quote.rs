@@ -40,6 +40,14 @@ pub struct QuoteRate {
     pub exchange_version: u64,
     /// `None` for USD, and before release 36.
     pub currency: Option<Currency>,
+    /// The rate is unknown, and this is an upper bound. Never set in a held quote.
+    pub is_bound: bool,
+}
+
+impl QuoteLine {
+    pub fn is_priced(&self) -> bool {
+        self.rate.as_ref().is_some_and(|rate| !rate.is_bound)
+    }
 }
 
 impl QuoteRate {
@@ -67,17 +75,13 @@ pub enum QuoteError {
         "servers may read this URI as resources with different meterings: write it as the server lists it"
     )]
     AmbiguousMetering,
-    #[error("the model's price has no variant for the requested service tier or speed")]
-    NoVariant,
 }
 
 impl QuoteError {
     /// The public code of the refusal.
     pub fn code(self) -> &'static str {
         match self {
-            Self::NoPrice { .. } | Self::NoRate { .. } | Self::AmbiguousMetering | Self::NoVariant => {
-                "no_price"
-            }
+            Self::NoPrice { .. } | Self::NoRate { .. } | Self::AmbiguousMetering => "no_price",
             Self::NoBound { .. } => "no_bound",
         }
     }

@@ -175,6 +175,7 @@ fn plain_rate(unit: u64, steps: Vec<(u64, Exact)>) -> QuoteRate {
         usd_per_unit: Exact::ONE,
         exchange_version: 0,
         currency: None,
+        is_bound: false,
     }
 }
 

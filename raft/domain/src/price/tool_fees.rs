@@ -1,14 +1,20 @@
-//! The fees of tools that a provider runs. Answers do not report them, so each has a price per request that enables it.
+//! The fees of tools that a provider runs. Searches and containers are metered. Any tool can have a price per request
+//! that enables it, and needs one if nothing else measures its cost.
 
 use crate::model::{Glob, PROVIDER_TOOL_PREFIX};
 use crate::money::{Exact, PICO_PLACES};
 use crate::price::discount::Multiplier;
+use crate::price::model_prices::Prices;
 use crate::price::model_rate::Rate;
+use crate::price::variant::Selector;
 use crate::price::{Meter, ModelPricing, PriceBook, Quote, QuoteLine, QuoteRate, Step};
 
 /// Tools that cost only the tokens and searches that an answer reports.
 const WITHOUT_FEE: [&str; 6] =
     ["mcp", "tool_search", "tool_search_tool_bm25", "tool_search_tool_regex", "web_fetch", "web_search"];
+
+/// Tools that run in a container.
+const IN_CONTAINER: [&str; 2] = ["code_interpreter", "shell"];
 
 /// The fees of one request.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -16,6 +22,10 @@ pub struct ToolFees {
     rates: Vec<QuoteRate>,
     /// The item of a tool whose fee is unknown.
     pub unpriced: Option<String>,
+    /// The types of the tools that may cost something.
+    pub tools: Vec<String>,
+    /// A price per request replaces that of the container.
+    covers_container: bool,
 }
 
 impl PriceBook {
@@ -27,6 +37,13 @@ impl PriceBook {
             let entry = self.own_first(of.tenant, |own| own.tool(&item, of.at, names_provider_tool));
             if entry.is_none() && WITHOUT_FEE.contains(&tool.as_str()) {
                 continue;
+            }
+            fees.tools.push(tool.clone());
+            if IN_CONTAINER.contains(&tool.as_str()) {
+                if entry.is_none() && self.prices_containers(of) {
+                    continue;
+                }
+                fees.covers_container |= entry.is_some();
             }
             let rate = entry.filter(|entry| entry.prices(Meter::Call)).and_then(|entry| {
                 let rate =
@@ -41,6 +58,12 @@ impl PriceBook {
         }
         fees
     }
+
+    fn prices_containers(&self, of: &ModelPricing<'_>) -> bool {
+        let prices = Prices::of(self, of, "");
+        let rate = prices.rate(Meter::Container, Selector { input_tokens: 1, service: [""; 3] });
+        !self.is_below_37() && prices.in_usd(Meter::Container, rate).is_ok()
+    }
 }
 
 impl ToolFees {
@@ -50,6 +73,7 @@ impl ToolFees {
 
     /// Adds the fees to the line `call`, which is unpriced if one of them is.
     pub fn add_to(&self, of: &ModelPricing<'_>, quote: &mut Quote) {
+        quote.lines.retain(|line| line.meter != Meter::Container || !self.covers_container);
         if self.is_empty() {
             return;
         }

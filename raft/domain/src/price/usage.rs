@@ -7,11 +7,15 @@ use crate::limits::UNITS_MAX;
 use crate::price::{Amounts, Meter, Metering, UsageSource};
 
 /// The token meters, from the usually dearest to the usually cheapest.
-const DEAREST_FIRST: [Meter; 6] = [
+const DEAREST_FIRST: [Meter; 10] = [
+    Meter::ImageOutput,
+    Meter::AudioOutput,
+    Meter::AudioInput,
     Meter::Output,
     Meter::Reasoning,
     Meter::CacheWrite1h,
     Meter::CacheWrite,
+    Meter::ImageInput,
     Meter::UncachedInput,
     Meter::CacheRead,
 ];

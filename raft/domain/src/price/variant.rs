@@ -21,7 +21,7 @@ impl ServiceMode {
     pub fn new(tier: Option<&str>, speed: Option<&str>, geography: Option<&str>) -> Self {
         let name = |text: Option<&str>| {
             let name = text.unwrap_or_default().to_ascii_lowercase();
-            if is_name(&name) { name } else { "other".to_owned() }
+            if Self::is_name(&name) { name } else { "other".to_owned() }
         };
         let tier = match name(tier) {
             tier if tier == "fast" => "priority".to_owned(),
@@ -51,13 +51,13 @@ impl ServiceMode {
     }
 
     pub fn is_valid(&self) -> bool {
-        self.names().into_iter().all(is_name)
+        self.names().into_iter().all(Self::is_name)
     }
-}
 
-fn is_name(text: &str) -> bool {
-    text.len() <= SERVICE_NAME_BYTES_MAX
-        && text.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_' | b'-'))
+    pub(crate) fn is_name(text: &str) -> bool {
+        text.len() <= SERVICE_NAME_BYTES_MAX
+            && text.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_' | b'-'))
+    }
 }
 
 /// The public names of [`ServiceMode::names`].
@@ -83,7 +83,7 @@ pub struct PriceVariant {
 }
 
 /// The properties of a request that select variants.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct Selector<'a> {
     pub input_tokens: u64,
     pub service: [&'a str; 3],
@@ -110,7 +110,11 @@ impl PriceVariant {
     fn validate(&self, path: &impl Fn(&str) -> String) -> Result<(), ValidationError> {
         ensure(self.input_above <= UNITS_MAX, || path("input_above"), Problem::TooLarge { max: UNITS_MAX })?;
         for (field, name) in FIELDS.into_iter().zip(self.service.names()) {
-            ensure(is_name(name), || path(field), Problem::NotAServiceName { max: SERVICE_NAME_BYTES_MAX })?;
+            ensure(
+                ServiceMode::is_name(name),
+                || path(field),
+                Problem::NotAServiceName { max: SERVICE_NAME_BYTES_MAX },
+            )?;
         }
         let is_served = ServiceMode::new(Some(&self.service.tier), None, None).tier == self.service.tier;
         ensure(is_served, || path("service_tier"), Problem::TierAlias)?;

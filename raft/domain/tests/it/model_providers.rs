@@ -39,6 +39,28 @@ fn with(change: impl FnOnce(&mut ModelProvider)) -> Upstream {
 }
 
 #[test]
+fn geography_follows_from_the_address_or_the_region() {
+    for (preset, url, region, expected) in [
+        (ModelPreset::OpenAi, "https://api.openai.com/v1", "", Some("global")),
+        (ModelPreset::OpenAi, "https://eu.api.openai.com/v1", "", Some("eu")),
+        (ModelPreset::Compatible, "https://us.api.openai.com:443", "", Some("us")),
+        (ModelPreset::OpenAi, "https://a.b.api.openai.com", "", Some("other")),
+        (ModelPreset::OpenAi, "https://llm.test/eu.api.openai.com", "", None),
+        (ModelPreset::Bedrock, "https://llm.test", "eu-north-1", Some("eu-north-1")),
+        (
+            ModelPreset::BedrockMantle,
+            "https://bedrock-mantle.us-gov-west-1.api.aws",
+            "",
+            Some("us-gov-west-1"),
+        ),
+        (ModelPreset::Vertex, "https://llm.test/v1/projects/p/locations/europe-west1", "", Some(REGIONAL)),
+    ] {
+        let provider = with(|it| (it.preset, it.region) = (preset, region.to_owned()));
+        assert_eq!(Upstream { transport: http(url), ..provider }.model_geography(), expected, "{url}");
+    }
+}
+
+#[test]
 fn provider_needs_its_feature_level_and_is_described() {
     assert_refused(&at_level(release_35::MODELS - 1), azure(), "needs feature level 32");
     let mut world = at_level(release_35::MODELS);

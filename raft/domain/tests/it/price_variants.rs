@@ -13,7 +13,7 @@ use proptest::prelude::*;
 use crate::apply_world::*;
 use crate::prices::{metering, price};
 
-fn lines(prices: &[(Meter, u64)]) -> Vec<PriceLine> {
+pub fn lines(prices: &[(Meter, u64)]) -> Vec<PriceLine> {
     prices
         .iter()
         .map(|&(meter, price)| PriceLine { meter, tier_from: 0, unit: 1, price: price.into() })
@@ -21,16 +21,16 @@ fn lines(prices: &[(Meter, u64)]) -> Vec<PriceLine> {
 }
 
 /// Reads `TIER/SPEED/GEOGRAPHY`.
-fn mode(text: &str) -> ServiceMode {
+pub fn mode(text: &str) -> ServiceMode {
     let mut names = text.split('/');
     ServiceMode::new(names.next(), names.next(), names.next())
 }
 
-fn variant(input_above: u64, service: &str, prices: &[(Meter, u64)]) -> PriceVariant {
+pub fn variant(input_above: u64, service: &str, prices: &[(Meter, u64)]) -> PriceVariant {
     PriceVariant { input_above, service: mode(service), lines: lines(prices), factor: None }
 }
 
-fn factor(service: &str, factor: &str) -> PriceVariant {
+pub fn factor(service: &str, factor: &str) -> PriceVariant {
     PriceVariant { factor: Exact::parse(factor).ok(), ..variant(0, service, &[]) }
 }
 
@@ -83,7 +83,7 @@ fn with_book<T>(entry: &PriceEntry, run: impl FnOnce(&PriceBook, &ModelPricing<'
     )
 }
 
-fn bounds(input_tokens: u64, service: &str) -> ModelBounds {
+pub fn bounds(input_tokens: u64, service: &str) -> ModelBounds {
     ModelBounds { input_tokens, output_tokens: 10, service: mode(service), ..Default::default() }
 }
 
@@ -91,12 +91,12 @@ fn hold(entry: &PriceEntry, bounds: &ModelBounds) -> Result<Quote, QuoteError> {
     with_book(entry, |book, of| book.model_hold(of, bounds, true))
 }
 
-fn settle(entry: &PriceEntry, bounds: &ModelBounds, served: &str, used: &[(Meter, u64)]) -> (Costed, bool) {
+fn settle(entry: &PriceEntry, bounds: &ModelBounds, served: &str, used: &[(Meter, u64)]) -> Costed {
     let used = used.iter().fold(Amounts::default(), |all, &(meter, units)| all.with(meter, units));
     with_book(entry, |book, of| {
         let held = book.model_hold(of, bounds, false).unwrap();
         let settled = book.model_settlement(of, &held, &used, &bounds.service, &mode(served));
-        (settled.quote.cost(&used).unwrap(), settled.estimated)
+        settled.quote.cost(&used).unwrap()
     })
 }
 
@@ -110,14 +110,15 @@ fn input_is_held_once_at_the_dearest_reachable_rate() {
         (bounds(101, "default//global"), "1108"),
         (bounds(100, "flex//global"), "600"),
         (bounds(100, "fast//global"), "1100"),
-        (bounds(100, "auto"), "660"),
+        (bounds(100, "default"), "660"),
+        (bounds(100, "auto"), "1210"),
         (bounds(100, "priority"), "1210"),
         (bounds(100, "default/fast/us"), "3960"),
     ] {
         let quote = hold(&varied(), &bounds).unwrap();
         assert_eq!(quote.hold().unwrap().to_string(), expected, "{bounds:?}");
         assert_eq!(quote.bounds().tokens(), Ok(bounds.input_tokens + 10));
-        assert_eq!(settle(&varied(), &bounds, "", &[]).0.total.to_string(), expected);
+        assert_eq!(settle(&varied(), &bounds, "", &[]).total.to_string(), expected);
     }
 }
 
@@ -126,19 +127,18 @@ fn reported_usage_and_service_select_the_rates() {
     for (served, used, expected) in [
         ("default", &[(UncachedInput, 10), (CacheRead, 90), (Output, 1)][..], "150"),
         ("default", &[(UncachedInput, 10), (CacheRead, 91), (Reasoning, 1)], "292"),
-        ("default", &[(CacheWrite1h, 101), (Output, 0)], "1616"),
         ("", &[(UncachedInput, 1), (Output, 1)], "47"),
         ("priority", &[(UncachedInput, 200), (Output, 1)], "1640"),
         ("flex", &[(UncachedInput, 200), (Output, 1)], "815"),
         ("standard/fast/us", &[(CacheRead, 10), (Output, 1), (Search, 1), (Call, 1)], "1198"),
         ("", &Meter::ALL.map(|meter| (meter, 0)), "0"),
     ] {
-        let (costed, estimated) = settle(&varied(), &bounds(500, "priority"), served, used);
+        let costed = settle(&varied(), &bounds(500, "priority"), served, used);
         assert_eq!(costed.total.to_string(), expected, "{served} {used:?}");
-        assert!(!estimated && !costed.at_hold && costed.unpriced.is_empty());
+        assert!(!costed.at_hold && costed.unpriced.is_empty());
     }
-    let (partial, _) = settle(&plain(), &bounds(500, ""), "", &[(CacheRead, 1), (CacheWrite1h, 1)]);
-    assert_eq!((partial.total.to_string().as_str(), partial.at_hold), ("212", true));
+    let partial = settle(&plain(), &bounds(500, ""), "", &[(CacheRead, 1), (CacheWrite1h, 1)]);
+    assert_eq!((partial.total.to_string().as_str(), partial.at_hold), ("208", true));
 }
 
 #[test]
@@ -146,15 +146,9 @@ fn missing_price_is_unknown_despite_tool_patterns() {
     let (other, asked) = (price("system", "other", "*", Output, "1"), bounds(1, ""));
     assert_eq!(hold(&other, &asked), Err(QuoteError::NoPrice { meter: UncachedInput }));
     assert_eq!(
-        settle(&other, &asked, "", &[(UncachedInput, 1), (Output, 1)]).0.unpriced,
+        settle(&other, &asked, "", &[(UncachedInput, 1), (Output, 1)]).unpriced,
         [UncachedInput, Output]
     );
-    assert_eq!(
-        hold(&plain(), &ModelBounds { searches: 1, ..asked.clone() }),
-        Err(QuoteError::NoPrice { meter: Search })
-    );
-    assert_eq!(hold(&plain(), &bounds(1, "/fast")), Err(QuoteError::NoVariant));
-    assert!(settle(&plain(), &asked, "priority", &[(Output, 1)]).1);
     let embedding = PriceEntry { lines: lines(&[(UncachedInput, 4)]), ..plain() };
     assert_eq!(hold(&embedding, &asked), Err(QuoteError::NoPrice { meter: Output }));
     assert_eq!(hold(&embedding, &ModelBounds { output_tokens: 0, ..asked }).unwrap().lines.len(), 1);
@@ -244,12 +238,10 @@ proptest! {
             entry.variants = vec![factor("/fast", "1")];
             entry.lines.push(PriceLine { meter: CacheWrite1h, tier_from: 0, unit: per, price: Exact::ONE });
         }
-        // Priority is served only if the request or the provider's record names it.
-        let requested = if served.starts_with("priority") && !is_flat { "priority/fast" } else { "/fast" };
-        let mut bounds = bounds(units[..4].iter().sum(), requested);
+        let mut bounds = bounds(units[..4].iter().sum(), "/fast");
         (bounds.output_tokens, bounds.cache_write_1h) = (units[4] + units[5], true);
         let meters = [UncachedInput, CacheRead, CacheWrite, CacheWrite1h, Output, Reasoning];
         let used: Vec<_> = meters.into_iter().zip(units).collect();
-        prop_assert!(settle(&entry, &bounds, served, &used).0.total <= hold(&entry, &bounds).unwrap().hold_for_any_split().unwrap());
+        prop_assert!(settle(&entry, &bounds, served, &used).total <= hold(&entry, &bounds).unwrap().hold_for_any_split().unwrap());
     }
 }

@@ -273,7 +273,7 @@ fn account(id: &str) -> AccountKey {
     }
 }
 
-fn cost(output: u64, pico_usd: i128) -> Cost {
+pub fn cost(output: u64, pico_usd: i128) -> Cost {
     Cost {
         caller_tenant: tenant_id("acme"),
         principal: principal_id("dev"),
@@ -303,8 +303,10 @@ fn cost(output: u64, pico_usd: i128) -> Cost {
         estimated: false,
         delivered: false,
         composite: false,
+        parts: Default::default(),
         budget_models: Vec::new(),
         runs: Vec::new(),
+        groups: None,
         service: Default::default(),
         month: MONTH,
         agent: None,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use only1mcp_cluster::{HeldLimits, Remainder, ReportedUsage};
 use only1mcp_domain::activity::ModelReport;
-use only1mcp_domain::cost::{Cost, UsedBefore};
+use only1mcp_domain::cost::{Cost, RequestParts, UsedBefore};
 use only1mcp_domain::decide::split_item;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::ledger::Charge;
@@ -14,7 +14,7 @@ use only1mcp_domain::price::{Amounts, Meter, ModelPricing, PriceBook, Quote, Ser
 use only1mcp_domain::time::TimestampMs;
 
 /// What a request keeps from its admission.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct ModelPrice {
     pub(super) book: Arc<PriceBook>,
     pub(super) provider: String,
@@ -29,6 +29,8 @@ pub(crate) struct ModelPrice {
     pub(super) estimated_input_max: Option<u64>,
     pub(super) fees: ToolFees,
     pub(super) is_composite: bool,
+    /// Set by the settlement.
+    pub(super) parts: RequestParts,
     pub(crate) limits: HeldLimits,
     pub(super) unknown_fields: Vec<String>,
     pub(crate) remainder: Option<Remainder>,
@@ -51,6 +53,12 @@ impl ModelPrice {
         used: &ReportedUsage,
     ) -> ReportedUsage {
         let mut used = used.clone();
+        if self.book.is_below_37() {
+            let media = Meter::ALL.into_iter().filter(|meter| meter.needs_level_37());
+            used.amounts = media.fold(used.amounts, |all, meter| {
+                meter.text_meter().map_or(all, |text| all.moved(meter, text, u64::MAX))
+            });
+        }
         if used.estimated && self.limits.output.is_some() {
             cap_output(&mut used.amounts, quote);
         }
@@ -68,7 +76,12 @@ impl ModelPrice {
         if settled.quote.cost(&used.amounts).and(settled.quote.hold()).is_err() {
             return ReportedUsage { amounts: Amounts::default(), ..used };
         }
-        used.estimated |= settled.estimated;
+        if used.amounts.get(Meter::Call) == Some(1) && !self.book.is_below_37() {
+            let nonzero = |used: &Amounts| used.iter().filter(|(_, units)| *units > 0).collect();
+            let iterations =
+                used.iterations.iter().filter(|_| used.iterations.len() > 1).map(nonzero).collect();
+            self.parts = RequestParts { provider_tools: self.fees.tools.clone(), iterations };
+        }
         (*quote, self.service) = (settled.quote, settled.service);
         used
     }
@@ -79,13 +92,14 @@ impl ModelPrice {
         cost.service.clone_from(&self.service);
         cost.held = self.held;
         cost.composite = self.is_composite;
+        cost.parts.clone_from(&self.parts);
     }
 }
 
-/// Lowers estimated input to the tokens that were held. Cache counts are never estimates. INVARIANT: P1
+/// Lowers estimated input to the tokens that were held. Counts of cached tokens and media are never estimates. INVARIANT: P1
 fn cap_input(amounts: &mut Amounts, held: u64) {
-    let cached = [Meter::CacheRead, Meter::CacheWrite, Meter::CacheWrite1h];
-    let left = cached.into_iter().filter_map(|meter| amounts.get(meter)).fold(held, u64::saturating_sub);
+    let counted = amounts.iter().filter(|(meter, _)| meter.text_meter() == Some(Meter::UncachedInput));
+    let left = counted.map(|(_, units)| units).fold(held, u64::saturating_sub);
     if let Some(units) = amounts.get(Meter::UncachedInput) {
         amounts.set(Meter::UncachedInput, units.min(left));
     }
@@ -95,7 +109,7 @@ fn cap_input(amounts: &mut Amounts, held: u64) {
 fn cap_output(amounts: &mut Amounts, held: &Quote) {
     let mut left =
         held.lines.iter().find(|line| is_output(line.meter)).and_then(|line| line.bound).unwrap_or(0);
-    for meter in [Meter::Reasoning, Meter::Output] {
+    for meter in [Meter::ImageOutput, Meter::AudioOutput, Meter::Reasoning, Meter::Output] {
         if let Some(units) = amounts.get(meter) {
             amounts.set(meter, units.min(left));
             left = left.saturating_sub(units);

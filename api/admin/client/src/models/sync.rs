@@ -83,14 +83,10 @@ impl Provider {
         let is_named = |model: &m::DeclaredModel| options.declare.iter().any(|one| one.name == model.name);
         let listed = self.listed(test);
         let mut models = Vec::new();
-        for (model, priced) in self.declared().iter().zip(&self.prices) {
+        for model in self.declared() {
             let reported = listed.into_iter().flatten().find(|info| info.id == provider_id(model));
             if !options.prune || listed.is_none() || reported.is_some() || is_named(model) {
-                let mut model = with_limits(model.clone(), reported.unwrap_or(&pb::ModelInfo::default()));
-                if model.price_model.is_empty() {
-                    model.price_model.clone_from(&priced.regional_price_model);
-                }
-                models.push(model);
+                models.push(with_limits(model.clone(), reported.unwrap_or(&pb::ModelInfo::default())));
             }
         }
         if options.all || self.declared().is_empty() {

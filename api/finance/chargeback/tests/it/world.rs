@@ -204,8 +204,10 @@ impl World {
             estimated: false,
             delivered: false,
             composite: false,
+            parts: Default::default(),
             budget_models: Vec::new(),
             runs: Vec::new(),
+            groups: None,
             service: Default::default(),
             month: TimestampMs(0),
             tags: Default::default(),
@@ -235,7 +237,8 @@ impl World {
         let (terms, tenant) = (self.terms(name)?, acme());
         let earlier: Vec<ClosedMonth> = self.state.closed_months(&tenant).cloned().collect();
         let history = CostHistory::new(self, &self.state, &tenant);
-        let tally = Tally::read(&history, self, &terms, &earlier, &|_| ()).now_or_never().unwrap()?;
+        let mut tally = Tally::read(&history, self, &terms, &earlier, &|_| ()).now_or_never().unwrap()?;
+        Tally::add_groups(&mut tally, &history, (&self.state, &tenant), &terms).now_or_never().unwrap()?;
         Ok(Closing::new(&tally, &terms, &earlier)?)
     }
 

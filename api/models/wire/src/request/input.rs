@@ -71,6 +71,7 @@ pub struct Input {
     pub items: Items,
     pub provider_tools: BTreeSet<String>,
     pub call_limits: Vec<CallLimit>,
+    pub container_gb: u64,
     /// A web tool may run code over its results, in further iterations.
     pub filters_results: bool,
     /// The end of each of the conversation's last messages, and the size up to there.
@@ -88,6 +89,7 @@ impl Input {
             items: Items::default(),
             provider_tools: BTreeSet::new(),
             call_limits: Vec::new(),
+            container_gb: 0,
             filters_results: false,
             turns: VecDeque::new(),
             is_in_settings: false,

@@ -124,6 +124,7 @@ impl ModelRequest {
             cache_write: input.cache_write,
             provider_tools: input.provider_tools.into_iter().collect(),
             searches,
+            container_gb: input.container_gb,
             tool_calls,
             previous_response_id,
             item_ids: input.items.ids,

@@ -47,6 +47,8 @@ pub struct ModelRequest {
     /// The types of the tools that the provider would run, sorted and without versions.
     pub provider_tools: Vec<String>,
     pub searches: Searches,
+    /// The memory of the largest container that a tool may start; 0 if none can.
+    pub container_gb: u64,
     pub tool_calls: Option<ToolCalls>,
     pub previous_response_id: Option<String>,
     /// The ids of items and containers. The provider gets them without their tags.

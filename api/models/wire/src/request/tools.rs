@@ -112,6 +112,10 @@ impl Input {
                 self.filters_results |= !PLAIN_WEB_TOOLS.contains(&name.as_str());
                 self.add_provider_tool(kind)
             }
+            kind @ ("code_interpreter" | "shell") => {
+                self.container_gb = self.container_gb.max(container_gb(&tool)?);
+                self.add_provider_tool(kind)
+            }
             kind => self.add_provider_tool(kind),
         }
     }
@@ -154,6 +158,21 @@ impl Input {
         }
         Ok(())
     }
+}
+
+/// Returns the memory of a tool's container, to which its fee is proportional.
+fn container_gb(tool: &Fields<'_>) -> Result<u64, RequestError> {
+    let mut most = 1;
+    for name in ["container", "environment"] {
+        if tool.get(name).is_some_and(|value| value.is_object())
+            && let Some(place) = tool.object(name, &["memory_limit"])?
+            && let Some(limit) = place.text("memory_limit", TYPE_BYTES_MAX)?
+        {
+            let gb = limit.strip_suffix('g').and_then(|gb| gb.parse::<u16>().ok());
+            most = most.max(gb.ok_or_else(|| RequestError::expected("memory_limit", "a size such as 4g"))?);
+        }
+    }
+    Ok(most.into())
 }
 
 /// Removes endings such as `_20250305` and `_preview_2025_03_11`.

@@ -6,7 +6,7 @@ use crate::{Dialect, Endpoint, Tier};
 /// Further iterations are priced as the last of these.
 const ITERATIONS_KEPT: usize = 32;
 
-/// What a call used. No token is in two counts.
+/// What a call used. No token is in two counts, apart from `media`.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct TokenUsage {
     pub uncached_input: u64,
@@ -17,6 +17,9 @@ pub struct TokenUsage {
     pub output: u64,
     pub reasoning: u64,
     pub searches: u64,
+    /// The memory of a container that the provider started.
+    pub container_gb: u64,
+    pub media: MediaTokens,
     /// As served.
     pub tier: Tier,
     /// The model that the answer names.
@@ -27,6 +30,15 @@ pub struct TokenUsage {
     pub is_rejected: bool,
     /// The parts of these counts, if the provider lists them.
     pub iterations: Vec<TokenUsage>,
+}
+
+/// The parts of the uncached input and of the output that are not text, as the provider states them.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct MediaTokens {
+    pub audio_input: u64,
+    pub image_input: u64,
+    pub audio_output: u64,
+    pub image_output: u64,
 }
 
 impl TokenUsage {
@@ -52,6 +64,7 @@ pub struct Counts {
     /// Of every lifetime.
     cache_write: Option<u64>,
     cache_write_1h: Option<u64>,
+    media: Option<MediaTokens>,
 }
 
 impl Counts {
@@ -71,7 +84,18 @@ impl Counts {
                 return Self::anthropic(usage).replaced_by(sum);
             }
         };
+        let uncached = |details: &str, name: &str| {
+            let cached = usage.count(&[details, "cached_tokens_details", name]).unwrap_or(0);
+            usage.count(&[details, name]).unwrap_or(0).saturating_sub(cached)
+        };
+        let media = MediaTokens {
+            audio_input: uncached(input_details, "audio_tokens"),
+            image_input: uncached(input_details, "image_tokens"),
+            audio_output: uncached(output_details, "audio_tokens"),
+            image_output: uncached(output_details, "image_tokens"),
+        };
         let counts = Self {
+            media: Some(media).filter(|media| *media != MediaTokens::default()),
             input: usage.count(&[input]),
             output: usage.count(&[output]),
             reasoning: usage.count(&[output_details, "reasoning_tokens"]),
@@ -117,6 +141,7 @@ impl Counts {
                 .count(&["cache_creation_input_tokens"])
                 .or(short.into_iter().chain(long).reduce(u64::saturating_add)),
             cache_write_1h: long,
+            media: None,
         }
     }
 
@@ -135,6 +160,7 @@ impl Counts {
             cache_read: merge(self.cache_read, other.cache_read),
             cache_write: merge(self.cache_write, other.cache_write),
             cache_write_1h: merge(self.cache_write_1h, other.cache_write_1h),
+            media: other.media.or(self.media),
         }
     }
 
@@ -154,6 +180,7 @@ impl Counts {
             output: output.saturating_sub(reasoning),
             reasoning,
             searches: self.searches.unwrap_or(0),
+            media: self.media.unwrap_or_default(),
             ..TokenUsage::default()
         }
     }

@@ -65,6 +65,10 @@ pub struct UsageReader {
     is_unbilled_refusal: bool,
     searches_seen: u64,
     provider_calls_seen: u64,
+    container_gb: u64,
+    /// The ids that the request refers to, if it may start a container.
+    referenced: Vec<String>,
+    has_started_container: bool,
     reported: Counts,
     iterations: Vec<TokenUsage>,
     /// No output has followed the last report.
@@ -87,11 +91,15 @@ impl UsageReader {
     /// `stored_tokens`: the size of the stored response that the request continues, if it is known.
     pub fn continuing(request: &ModelRequest, stored_tokens: Option<u64>) -> Self {
         let added = request.added_tokens_estimate(stored_tokens);
+        let referenced = request.item_ids.iter().filter(|id| id.is_reference && request.container_gb > 0);
         Self {
             endpoint: request.endpoint,
             wants_usage: request.wants_usage,
             input_estimate: request.input_tokens_estimate().saturating_add(added),
             provider_calls_seen: 0,
+            container_gb: request.container_gb,
+            referenced: referenced.map(|id| id.provider_id.clone()).collect(),
+            has_started_container: false,
             is_item_counted: false,
             answer_tokens: 0,
             is_thinking: false,
@@ -167,6 +175,7 @@ impl UsageReader {
         }
         let mut usage = counts.disjoint(self.endpoint.dialect());
         usage.is_rejected = self.failed && usage == TokenUsage::default();
+        usage.container_gb = if self.has_started_container { self.container_gb } else { 0 };
         usage.iterations.clone_from(&self.iterations);
         TokenUsage { tier: self.tier.clone(), model: self.model.clone(), estimated, ..usage }
     }
@@ -270,6 +279,7 @@ impl UsageReader {
                 let [block, item] = data.pick(["content_block", "item"]);
                 self.searches_seen += u64::from(block.or(item).is_some_and(is_search));
                 self.provider_calls_seen += u64::from(block.or(item).is_some_and(is_provider_call));
+                self.has_started_container |= item.is_some_and(|item| self.starts_container(item));
                 if let Some(block) = block {
                     (self.has_content, self.is_thinking) = (true, block.has("type", "thinking"));
                     self.is_item_counted = false;
@@ -338,9 +348,16 @@ impl UsageReader {
             self.searches_seen.max(output.items().filter(|item| is_search(*item)).count() as u64);
         let calls = output.items().filter(|item| is_provider_call(*item)).count() as u64;
         self.provider_calls_seen = self.provider_calls_seen.max(calls);
+        self.has_started_container |= output.items().any(|item| self.starts_container(item));
         if !self.is_final() && self.output_estimate.tokens() == 0 {
             self.output_estimate.add(output);
         }
+    }
+
+    /// Whether an output item ran in a container that the request does not name.
+    fn starts_container(&self, item: Value<'_>) -> bool {
+        let id = || item.get("environment").unwrap_or(item).get("container_id");
+        self.container_gb > 0 && id().is_some_and(|id| !self.referenced.iter().any(|known| id.is(known)))
     }
 
     /// Cost records cannot be erased, so anything but a plain name is ignored.

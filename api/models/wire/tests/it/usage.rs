@@ -330,3 +330,31 @@ fn output_of_a_cut_stream_counts_once_with_or_without_deltas() {
     let block = json!({"type": "content_block_start", "content_block": {"type": "text", "text": text}});
     assert_eq!(streamed(Messages, &[block]).output, 100);
 }
+
+#[test]
+fn only_a_new_container_is_counted_by_its_memory() {
+    let tool = |limit: &str| {
+        format!(
+            r#""tools":[{{"type":"code_interpreter","container":{{"type":"auto","memory_limit":"{limit}"}}}}]"#
+        )
+    };
+    assert!(crate::kit::parse(Responses, &tool("much")).is_err());
+    let code = |id: &str| json!({"type": "code_interpreter_call", "container_id": id});
+    let shell = json!({"type": "shell_call", "environment": {"container_id": "new"}});
+    let mut request = request(Responses, &tool("4g"));
+    request.item_ids.push(only1mcp_model_wire::SentItemId {
+        provider_id: "old".into(),
+        tag: None,
+        is_reference: true,
+    });
+    for (item, expected) in [(code("new"), 4), (shell, 4), (code("old"), 0), (json!({"type": "message"}), 0)]
+    {
+        let (mut whole, mut stream) = (UsageReader::new(&request), UsageReader::new(&request));
+        whole.body(json!({"output": [item]}).to_string().as_bytes());
+        stream.event(&SseEvent::new(
+            Some("response.output_item.done"),
+            json!({"item": item}).to_string().as_bytes(),
+        ));
+        assert_eq!([whole, stream].map(|reader| reader.usage().container_gb), [expected; 2], "{item}");
+    }
+}

@@ -30,8 +30,10 @@ pub struct ToolPrice<'s> {
 /// Returns the price that a call would get now; `None` if nobody has set one.
 pub fn price_in_force<'s>(scope: &'s Scope, book: &PriceBook, tool: &str) -> Option<ToolPrice<'s>> {
     let (Scope { view, tenant, .. }, none) = (scope, &Amounts::default());
-    if let Some((provider, model)) = scope.priced_as(tool) {
-        let entry = book.model_price(tenant, provider, model, view.now)?;
+    if let Some((provider, name)) = scope.model_provider(tool)
+        && let Some(model) = provider.declared_model(name)
+    {
+        let entry = book.declared_price(tenant, provider, model, view.now)?;
         return Some(ToolPrice {
             record: view.state.price_version(tenant, &entry.id, entry.version)?,
             per_call: None,

@@ -23,7 +23,7 @@ pub struct Scope {
 
 impl Scope {
     /// Returns the model provider that a name begins with, and the rest of the name.
-    fn model_provider<'n>(&self, name: &'n str) -> Option<(&Upstream, &'n str)> {
+    pub(super) fn model_provider<'n>(&self, name: &'n str) -> Option<(&Upstream, &'n str)> {
         let (id, own_name) = split_item(name)?;
         let upstream = self.view.policy.upstream(&self.tenant, &UpstreamId::new(id).ok()?)?;
         upstream.is_model_provider().then_some((upstream, own_name))
