@@ -168,7 +168,7 @@ async fn metering_round_trips_and_errors_name_the_field() {
         ("usage[0].source", usage(counted(true))),
         ("usage[0].source", usage(counted(false))),
         ("usage[1].meter", usage(twice)),
-        ("usage", usage(vec![pointing("/a"); 12].concat())),
+        ("usage", usage(vec![pointing("/a"); 17].concat())),
         ("bounds[0].meter", bounds(&[("tokens", 1)])),
         ("bounds[1].meter", bounds(&[("output", 1), ("output", 2)])),
         ("bounds.output", bounds(&[("output", u64::MAX)])),

@@ -50,9 +50,9 @@ pub(crate) fn text(fields: &Members<'_>, name: &str) -> Option<String> {
 /// price cannot be read, the whole model is left out, because the other prices alone would make it too cheap.
 pub(super) fn model_prices(fields: &Members<'_>, skipped: &mut Vec<Skip>) -> Result<ModelPrices, Skip> {
     // Some models return images in a chat.
-    let has_text =
-        ["input_cost_per_token", "output_cost_per_token"].iter().all(|name| fields.get(name).is_some());
-    let is_by_token = |mode: &str| TOKEN_MODES.contains(&mode) || (mode == "image_generation" && has_text);
+    let fields_of_chat = ["input_cost_per_token", "output_cost_per_token", "output_cost_per_image_token"];
+    let is_chat = fields_of_chat.iter().all(|name| fields.get(name).is_some());
+    let is_by_token = |mode: &str| TOKEN_MODES.contains(&mode) || (mode == "image_generation" && is_chat);
     if let Some(mode) = text(fields, "mode").filter(|mode| !is_by_token(mode)) {
         return Err((None, SkipReason::Mode { mode }));
     }
