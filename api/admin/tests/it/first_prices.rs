@@ -4,6 +4,7 @@ use only1mcp_domain::State;
 use only1mcp_domain::activity::{Completion, ItemKind};
 use only1mcp_domain::cost::{CostRecord, PricedLine};
 use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::limits::FEATURE_LEVEL_DEFAULTS;
 use only1mcp_domain::price::Meter;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
@@ -14,6 +15,7 @@ use pb::CostRepair::{Refund, Reprice, Restore};
 use crate::cost_repair_world::{Books, USD, budget, call};
 use crate::costs::DAY_MS;
 use crate::memory::NOW_MS;
+use crate::retention::set_level;
 use crate::statements::{DECEMBER, close};
 use crate::{costs, samples};
 
@@ -34,6 +36,12 @@ fn price(tenant: &str, lines: &[(&str, &str)]) -> pb::Price {
         lines: lines.iter().map(line).collect(),
         ..samples::price(tenant, "big")
     }
+}
+
+async fn books_at_level_37() -> Books {
+    let books = Books::new().await;
+    set_level(&books.0, FEATURE_LEVEL_DEFAULTS);
+    books
 }
 
 fn request_to_model(principal: &str) -> Completion {
@@ -96,7 +104,7 @@ impl Books {
 
 #[tokio::test]
 async fn first_price_counts_each_call_once_in_old_and_new_budgets() {
-    let books = Books::new().await;
+    let books = books_at_level_37().await;
     books.set(pb::Budget { soft: true, ..budget("old", Measure::Cost) }).await.unwrap();
     books.end(request_to_model("ann"));
     books.end(call("bob", 0, &[]));
@@ -132,7 +140,7 @@ async fn first_price_counts_each_call_once_in_old_and_new_budgets() {
 
 #[tokio::test]
 async fn call_that_ends_long_after_the_price_is_counted_by_the_same_leader() {
-    let books = Books::new().await;
+    let books = books_at_level_37().await;
     books.end(request_to_model("ann"));
     books.put(price("acme", &[("output", "0.001")])).await;
     let mut applied = books.0.ports.cluster.applied();
@@ -149,7 +157,7 @@ async fn call_that_ends_long_after_the_price_is_counted_by_the_same_leader() {
 
 #[tokio::test]
 async fn added_rate_leaves_the_priced_usage_alone() {
-    let books = Books::new().await;
+    let books = books_at_level_37().await;
     books.put(pb::Price { valid_from_ms: Some(1), ..price("acme", &[("output", "0.001")]) }).await;
     let state = books.0.memory.state();
     let stored = &state.prices.values().find(|price| price.value.id.as_str() == "big").unwrap().value;
@@ -168,7 +176,7 @@ async fn added_rate_leaves_the_priced_usage_alone() {
 
 #[tokio::test]
 async fn first_exchange_rate_and_first_price_of_a_tool_count() {
-    let books = Books::new().await;
+    let books = books_at_level_37().await;
     let put_rate = async |usd: &str, valid_from_ms| {
         let rate =
             pb::ExchangeRate { currency: "EUR".into(), usd_per_unit: usd.into(), valid_from_ms, version: 0 };
@@ -189,14 +197,14 @@ async fn first_exchange_rate_and_first_price_of_a_tool_count() {
 
 #[tokio::test]
 async fn chosen_start_is_respected_and_repricing_counts_too() {
-    let books = Books::new().await;
+    let books = books_at_level_37().await;
     books.end(request_to_model("ann"));
     books.pass_a_second();
     books.put(pb::Price { valid_from_ms: Some(NOW_MS + 1), ..price("acme", &[("output", "0.001")]) }).await;
     books.put(price("acme", &[("output", "0.002")])).await;
     assert_eq!(books.repair(Reprice, &[]).await, "0 by 0, 1 no_price");
 
-    let books = Books::new().await;
+    let books = books_at_level_37().await;
     books.end(request_to_model("ann"));
     books.pass_a_second();
     books.put(price("acme", &[("output", "0.002")])).await;
@@ -205,7 +213,7 @@ async fn chosen_start_is_respected_and_repricing_counts_too() {
 
 #[tokio::test]
 async fn first_price_counts_on_the_day_of_its_call_unless_that_month_is_closed() {
-    let books = Books::new().await;
+    let books = books_at_level_37().await;
     let (november, january, end) = (DECEMBER - 30 * DAY_MS, DECEMBER + 31 * DAY_MS, NOW_MS + DAY_MS);
     for ms in [november, DECEMBER, january, NOW_MS - DAY_MS] {
         books.unpriced_call_at(ms);
@@ -226,8 +234,16 @@ async fn first_price_counts_on_the_day_of_its_call_unless_that_month_is_closed()
 }
 
 #[tokio::test]
+async fn no_first_price_is_posted_during_an_upgrade() {
+    let books = Books::new().await;
+    books.unpriced_call_at(DECEMBER);
+    books.put(price("acme", &[("output", "0.001")])).await;
+    assert_eq!(close(&books.0, "2026-12").await.unwrap().0.cost_usd, "0");
+}
+
+#[tokio::test]
 async fn month_that_is_not_closed_in_time_keeps_its_records_until_the_leader_closes_it() {
-    let (books, acme) = (Books::new().await, TenantId::new("acme").unwrap());
+    let (books, acme) = (books_at_level_37().await, TenantId::new("acme").unwrap());
     let september = DECEMBER - 91 * DAY_MS;
     let record = costs::call(1, 0, "ann", "files__read", USD);
     books.0.memory.put_cost(CostRecord { log_time: TimestampMs(september), ..record });
