@@ -120,7 +120,7 @@ async fn costs_stay_with_groups(cluster: &Cluster) {
     let report = report().await;
     assert_eq!(groups(&report), ["payroll 1.75", "sales 1.75", " 1"]);
     assert_eq!(report["total"]["cost_usd"], "3.75");
-    let query = "SELECT g, sum(total_cost) = 1.75 AS agrees FROM cost_records, jsonb_array_elements_text(groups) g \
+    let query = "SELECT value AS g, sum(total_cost) = 1.75 AS agrees FROM cost_records, jsonb_array_elements_text(groups) \
                  WHERE user_id = 'developer' GROUP BY 1 ORDER BY 1";
     let rows = cluster.ctl(1, &["sql", query, "--tenant", "acme"]).await;
     assert_eq!(rows, json!([{"g": "payroll", "agrees": true}, {"g": "sales", "agrees": true}]));

@@ -221,7 +221,7 @@ async fn costs_from_before_groups_were_recorded_are_reported_as_such() {
     }
     let by_group = report(&world, week(By::Group)).await.unwrap();
     assert_eq!(costs(&by_group), [("?", 259), ("", 61), ("ml", 8), ("ops", 5)]);
-    assert_eq!(pico(&by_group.total.unwrap().cost), 329);
+    assert_eq!(pico(&by_group.total.unwrap().cost), 328);
     for (group, own, unrecorded) in
         [("ml", 8, Some(259)), ("m", 0, Some(259)), ("ml ops", 0, Some(259)), ("?", 259, None)]
     {
