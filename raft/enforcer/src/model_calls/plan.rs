@@ -151,8 +151,8 @@ impl Request<'_> {
             return Ok(self.affordable(balance, usable, wanted)?.unwrap_or(wanted));
         }
         let is_alone = held_by_others == 0 && self.need(balance, self.bounds.output)? <= left;
-        // As much stays free as others hold, so the second half of an account is shared at the least output.
-        let mut share = if is_alone { left } else { usable.saturating_sub(held_by_others.saturating_mul(2)) };
+        // Twice as much stays free as others hold, so two thirds of an account are shared at the least output.
+        let mut share = if is_alone { left } else { usable.saturating_sub(held_by_others.saturating_mul(3)) };
         // The model's maximum can exceed such a limit, which would then allow one call at a time.
         if self.demand.output_limit.is_none() && (balance.is_rate_limit() || balance.accepts_estimate()) {
             share = share.min(limit.amount / 2);

@@ -27,7 +27,7 @@ async fn hold_follows_the_request() {
         (ModelDemand { service: tier("priority"), ..small() }, 9_000, same),
         // LiteLLM #27509: a request without an output limit held the whole budget.
         (request(1_000, None), 963_000, limits(64_000, false)),
-        (ModelDemand { service: ServiceMode::default(), ..small() }, 4_500, same),
+        (ModelDemand { service: ServiceMode::default(), ..small() }, 9_000, same),
         (request(1_000, u64::MAX), 963_000, limits(64_000, true)),
         // LiteLLM #40002: holds ignored long-context rates.
         (request(272_000, 100), 817_500, same),
@@ -65,7 +65,7 @@ async fn output_is_lowered_to_the_remainder_but_not_below_its_minimum() {
 async fn limit_is_added_only_if_the_budget_cannot_pay_for_the_models_maximum() {
     for (left, context, output, bytes, sent) in [
         (960_300, 400_000, 64_000, 100, limits(64_000, false)),
-        (960_299, 400_000, 64_000, 100, limits(60_799, true)),
+        (960_299, 400_000, 64_000, 100, limits(60_798, true)),
         (491_820, 400_000, 64_000, 100, limits(32_768, true)),
         // The window stands in for an unknown maximum, and few models accept a high limit.
         (1_500_300, 100_000, 0, 100, limits(100_000, false)),

@@ -145,7 +145,7 @@ async fn competing_requests_are_lowered_to_32_768_tokens_and_then_wait() {
     let last = all.pop().unwrap();
     let mut running = futures_util::future::join_all(all.into_iter().map(served)).await;
     let outputs: Vec<_> = running.iter().map(|call| call.held_limits().output.unwrap()).collect();
-    assert_eq!(outputs, [64_000, 64_000, 32_768, 32_768, 32_768]);
+    assert_eq!(outputs, [64_000, 60_533, 32_768, 32_768, 32_768]);
     pass(60).await;
     assert!(!last.is_finished());
     release(running.remove(0)).await;
