@@ -137,7 +137,7 @@ async fn price_per_call_applies_to_free_calls_and_not_to_delivered_content() {
             valid_from_ms: Some(1),
             ..crate::samples::price("acme", "tools")
         };
-        let put = pb::PutPriceRequest { price: Some(price), ..Default::default() };
+        let put = pb::PutPriceRequest { price: Some(price), allow_unusual_price: true, ..Default::default() };
         books.0.prices(books.key()).put_price(put).await.unwrap();
         assert_eq!(books.repair(Reprice, &[]).await, expected);
         assert_eq!(books.shares(Principal, "").await, [format!("ann estimated 1 {}", 30 * usd + 1)]);
@@ -204,15 +204,15 @@ async fn model_request_is_repriced_at_its_variant() {
         valid_from_ms: Some(1),
         ..crate::samples::price("acme", "varied")
     };
-    let put = pb::PutPriceRequest { price: Some(price), ..Default::default() };
-    for (tier, at_hold) in [("priority", false), ("default", false), ("", true)] {
-        let mut call = call("ann", 0, &[]);
+    let put = pb::PutPriceRequest { price: Some(price), allow_unusual_price: true, ..Default::default() };
+    for (tier, at_hold, usd) in [("priority", false, 0), ("default", false, 0), ("", true, 0), ("", true, 1)] {
+        let mut call = call("ann", usd, &[]);
         let cost = call.cost.as_mut().unwrap();
         (cost.kind, cost.metering, cost.at_hold) = (ItemKind::Model, None, at_hold);
         cost.service.tier = tier.into();
         books.end(call);
     }
     books.0.prices(books.key()).put_price(put).await.unwrap();
-    assert_eq!(books.repair(Reprice, &[]).await, "2 by 40, 1 variant_unknown");
-    assert_eq!(books.repair(Reprice, &[]).await, "0 by 0, 2 unchanged, 1 variant_unknown");
+    assert_eq!(books.repair(Reprice, &[]).await, "3 by 50, 1 variant_unknown");
+    assert_eq!(books.repair(Reprice, &[]).await, "0 by 0, 3 unchanged, 1 variant_unknown");
 }
