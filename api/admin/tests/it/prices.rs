@@ -124,7 +124,7 @@ async fn invalid_price_names_the_wrong_field() {
     // The highest allowed price is accepted. A second price for the same subject and time is refused.
     world.prices(&admin).put_price(put(lines(vec![line("call", "1000000000")]))).await.unwrap();
     let stored = get(&world, &admin, "p").await.unwrap().price.unwrap();
-    let duplicate = pb::Price { id: "q".into(), valid_from_ms: stored.valid_from_ms, ..price("acme", "q") };
+    let duplicate = pb::Price { id: "q".into(), version: 0, ..stored };
     let refused = world.prices(&admin).put_price(put(duplicate)).await.unwrap_err();
     assert_eq!((code(&refused).as_str(), field(&refused).as_str()), ("INVALID", "valid_from"), "{refused}");
 }
