@@ -82,6 +82,7 @@ impl ModelPrice {
                 used.iterations.iter().filter(|_| used.iterations.len() > 1).map(nonzero).collect();
             self.parts = RequestParts { provider_tools: self.fees.tools.clone(), iterations };
         }
+        self.is_composite &= used.amounts.get(Meter::Call) != Some(0);
         (*quote, self.service) = (settled.quote, settled.service);
         used
     }

@@ -46,8 +46,11 @@ writeFileSync(file, JSON.stringify({
   open: listed('bedrock_converse', 1e-6),
   'bedrock/eu-north-1/open': listed('bedrock', 2e-6),
 }));
-await own(`price import ${file} --wait`);
+await own(`price import ${file}`);
+// Once the node has applied this, it has the import too.
+await put({ principals: [{ id: 'joe' }] });
 assert.deepEqual(await charged('gpt/gpt-5.4', priority), [600, 'reported']);
 const media = { ...usage, prompt_tokens_details: { audio_tokens: 10 }, completion_tokens_details: { image_tokens: 10 } };
 assert.deepEqual(await charged('gpt/gpt-5.4', { service_tier: 'default', usage: media }), [590, 'reported']);
 assert.deepEqual(await charged('aws/open'), [400, 'reported']);
+process.exit();

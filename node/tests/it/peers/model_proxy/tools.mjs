@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { answers, begin, chat, costOf, data, ok, own, put, refused, script, seen, send } from './kit.mjs';
 
-await own('price set m --model p/m --line uncached_input=1/1M --line output=10/1M --line search=1/1k --line call=0.001 --variant input_above=5000,factor=2');
+await own('price set m --model p/m --line uncached_input=1/1M --line cache_write=1/1M --line output=10/1M --line search=1/1k --line call=0.001 --variant input_above=5000,factor=2');
 await own('price set mcp-tools --tools * --line call=5');
 await put({ roles: [{ id: 'all', permissions: ['ModelUse(*)', 'ProviderToolUse(*)'] }] });
 const usage = { input_tokens: 100, output_tokens: 20 };
@@ -26,5 +26,8 @@ const compacted = await ok(send('/v1/messages', {
   model: 'a/m', max_tokens: 100, messages: [{ role: 'user', content: 'x'.repeat(6_000) }], context_management: { edits: [{ type: 'compact_20260112' }] },
 }));
 assert.equal((await costOf(compacted)).micros, 7_300);
-assert.match(JSON.stringify(await own('cost reprice --from 1h --dry-run')), /variant_unknown/);
+// Records keep their tools and iterations, so pricing them again gives the same amounts.
+const { records, skipped } = await own('cost reprice --from 1h --dry-run');
+assert(records <= 1, 'only the first call may still wait for its fee');
+assert(!skipped.some(({ reason }) => reason === 'variant_unknown'));
 process.exit();
