@@ -20,7 +20,7 @@ use tonic::service::Routes;
 use crate::ports::SourceAddress;
 
 /// The methods that the public port serves. None creates a credential.
-pub(crate) const PUBLIC_METHODS: [&str; 12] = [
+pub(crate) const PUBLIC_METHODS: [&str; 13] = [
     pb::principals_methods::WHO_AM_I.name,
     pb::self_service_methods::GET_OWN_ENDPOINTS.name,
     pb::self_service_methods::LIST_OWN_LIMITS.name,
@@ -35,6 +35,8 @@ pub(crate) const PUBLIC_METHODS: [&str; 12] = [
     pb::approvals_methods::LIST_APPROVALS.name,
     pb::approvals_methods::GET_APPROVAL.name,
     pb::approvals_methods::END_APPROVAL.name,
+    // Only for more of a budget.
+    pb::approvals_methods::ASK_FOR_ACCESS.name,
 ];
 
 /// Marks a request that arrived at the public port, with the tenant in its path.

@@ -49,8 +49,9 @@ const OF_PROTOCOLS: [&str; 6] = [
 
 /// A login works from any network, because a hosted client calls from another one than its user's browser. The account and
 /// approval pages apply the rule after it, which the tests of `api/identity/login` show. The page for developers precedes it.
-const OF_LOGINS: [&str; 15] = [
+const OF_LOGINS: [&str; 16] = [
     "/t/{tenant}/account",
+    "/t/{tenant}/approvals/new",
     "/t/{tenant}/approvals/{id}",
     "/t/{tenant}/authorize",
     "/t/{tenant}/clients/{name}",

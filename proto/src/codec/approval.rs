@@ -1,6 +1,8 @@
 //! Approvals, and their steps in the log.
 
+use only1mcp_domain::ledger::BudgetIncrease;
 use only1mcp_domain::model::{Approval, ApprovalChange, ApprovalStatus, ApprovalStep, ApprovalSubject};
+use only1mcp_domain::time::TimestampMs;
 
 use super::error::DecodeError;
 use super::messages::{codecs, messages};
@@ -15,7 +17,13 @@ impl From<&ApprovalSubject> for model::Wanted {
         } else {
             Default::default()
         };
-        Self { kind: wanted.kind().to_owned(), name: wanted.name().to_owned(), digest }
+        let increase = wanted.increase().map(|one| model::BudgetIncrease {
+            budget: one.budget.to_wire(),
+            subject: one.subject.clone(),
+            units: one.amount.to_string(),
+            until_ms: one.until.0,
+        });
+        Self { kind: wanted.kind().to_owned(), name: wanted.name().to_owned(), digest, increase }
     }
 }
 
@@ -28,10 +36,20 @@ impl TryFrom<model::Wanted> for ApprovalSubject {
             "role" => Self::Role(text("Wanted.name", &wire.name)?),
             "tool" => Self::Tool(wire.name),
             "break_glass" => Self::BreakGlass(text("Wanted.name", &wire.name)?),
+            "budget" => {
+                let increase = required("Wanted.increase", wire.increase)?;
+                Self::Budget(Box::new(BudgetIncrease {
+                    budget: text("BudgetIncrease.budget", &increase.budget)?,
+                    subject: increase.subject,
+                    amount: required("BudgetIncrease.units", increase.units.parse().ok())?,
+                    until: TimestampMs(increase.until_ms),
+                    name: wire.name,
+                }))
+            }
             _ => {
                 return Err(DecodeError::invalid(
                     "Wanted.kind",
-                    "is not one of call, role, tool, break_glass",
+                    "is not one of call, role, tool, break_glass, budget",
                 ));
             }
         })

@@ -3,12 +3,11 @@
 use only1mcp_domain::activity::Completion;
 use only1mcp_domain::cost::{Adjustment, AdjustmentKind, Cost, CostBasis, CostCharge};
 use only1mcp_domain::ids::{NodeId, TenantId};
-use only1mcp_domain::ledger::{Charge, EarlierUsage, OpeningBalances, Period, Posted, budgets_of_cost};
+use only1mcp_domain::ledger::{Charge, EarlierUsage, OpeningBalances, Posted, budgets_of_cost};
+use only1mcp_domain::limits;
 use only1mcp_domain::model::{Budget, Measure};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::state::State;
-use only1mcp_domain::time::TimestampMs;
-use only1mcp_domain::{limits, lookup};
 
 use crate::audit::Report;
 use crate::change::Change;
@@ -27,6 +26,9 @@ pub(super) fn accept(
     match (old.and_then(|old| old.earlier), new.earlier) {
         (None, None) => Ok(None),
         (Some(stored), Some(_)) => Ok(Some(stored)),
+        (Some(stored), None) if change.state.feature_level() >= limits::FEATURE_LEVEL_DEFAULTS => {
+            Ok(Some(stored))
+        }
         (Some(stored), None) => {
             let problem = "cannot be turned off in a period whose earlier usage is counted: keep it \
                 (--count-earlier), or create a budget with another id";
@@ -35,15 +37,9 @@ pub(super) fn accept(
         (None, Some(EarlierUsage { period, .. })) => {
             let problem = "needs a budget of money or tokens, because free calls have no cost record";
             ensure(new.measure != Measure::Calls, FIELD, problem)?;
-            let first = new.account("".into(), TimestampMs(0));
-            let accounts = change.state.ledger.accounts.range(first.clone()..);
-            let fits = accounts
-                .take_while(|(key, _)| key.tenant == first.tenant && key.limit == first.limit)
-                .map(|(key, account)| Period { start: key.start, end: account.end })
-                .all(|other| other == period || other.end <= period.start || other.start >= period.end);
             let problem =
                 "cannot continue accounts of another period or zone: choose another id for the budget";
-            ensure(fits, FIELD, problem)?;
+            ensure(change.state.can_open_period(new, period), FIELD, problem)?;
             // Corrections of earlier records must now reach this budget too.
             advance_revision(change, &new.tenant);
             Ok(Some(EarlierUsage { through: change.state.chain.index, ..EarlierUsage::requested(period) }))
@@ -103,8 +99,8 @@ fn has_reported_tokens(state: &State, tenant: &TenantId, cost: &Cost) -> bool {
 /// Posts a call on the budgets that were set while it ran.
 pub(super) fn charge_unheld(change: &mut Change<'_>, node: NodeId, completion: &Completion) -> Vec<Posted> {
     let (state, tenant) = (&*change.state, &completion.tenant);
-    let has_any = || lookup::of(&state.lookup.budgets_with_earlier, tenant, &String::new()).next().is_some();
-    let Some(cost) = completion.cost.as_deref().filter(|_| has_any()) else { return Vec::new() };
+    let cost = completion.cost.as_deref().filter(|_| state.may_predate_budget(tenant, node));
+    let Some(cost) = cost else { return Vec::new() };
     let mut due = Vec::new();
     for (budget, subject) in budgets_of_cost(state, tenant, cost, completion.observed_at) {
         let period = budget.earlier.map(|earlier| earlier.period);

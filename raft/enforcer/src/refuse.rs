@@ -129,6 +129,12 @@ impl Enforcer {
         for detail_text in named.into_iter().chain(left).chain(detail).chain(holds) {
             refused.message = format!("{} ({detail_text})", refused.message);
         }
+        let account = limit.as_ref().map(|(account, _)| account).filter(|account| {
+            reason == Reason::BudgetExceeded && account.tenant == facts.caller.identity.tenant
+        });
+        if let Some(page) = account.and_then(|account| self.view().state.increase_page(account)) {
+            refused.message = format!("{}. Ask for more at {page} if you need it", refused.message);
+        }
         refused.limit = limit.filter(|_| !never_fits);
         self.with_help(facts, refused)
     }

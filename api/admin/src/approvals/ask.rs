@@ -1,4 +1,5 @@
-//! Self-service access under an offer: a role or a tool after approval, or a role immediately by break-glass.
+//! Self-service access under an offer: a role or a tool after approval, or a role immediately by break-glass. An
+//! increase of a budget needs no offer.
 
 use only1mcp_apply::{check_usable, offer_for};
 use only1mcp_domain::command::Command;
@@ -6,6 +7,7 @@ use only1mcp_domain::decide::{Reason, Request};
 use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::hex;
 use only1mcp_domain::ids::{CommandId, RecordId, RoleId, TenantId};
+use only1mcp_domain::ledger::IncreaseRequest;
 use only1mcp_domain::model::{AccessOffer, ApprovalChange, ApprovalStep, ApprovalSubject, Glob, Permission};
 use only1mcp_proto::admin as pb;
 
@@ -15,6 +17,7 @@ use super::visibility::Visibility;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
+use crate::ports::Consistency;
 use crate::wire;
 use crate::write::Write;
 
@@ -77,13 +80,30 @@ pub(crate) async fn ask(
     message: pb::AskForAccessRequest,
 ) -> Result<pb::AskForAccessResponse, AdminError> {
     use pb::ask_for_access_request::Wanted as Named;
+    if call.is_public && !matches!(message.wanted, Some(Named::Increase(_))) {
+        return Err(AdminError::AdminPortOnly);
+    }
     let wanted = match &message.wanted {
         Some(Named::Role(role)) => ApprovalSubject::Role(wire::id("role", role)?),
         Some(Named::Tool(tool)) => {
             Glob::new(tool).map_err(|error| AdminError::invalid("tool", error))?;
             ApprovalSubject::Tool(tool.clone())
         }
-        None => return Err(AdminError::invalid("wanted", "names neither a role nor a tool")),
+        Some(Named::Increase(pb::WantedIncrease { budget, amount, subject })) => {
+            if message.for_ms > 0 {
+                return Err(AdminError::invalid(
+                    "for_ms",
+                    "does not apply to a budget, whose period decides",
+                ));
+            }
+            let view = core.ports.cluster.consistent(Consistency::Linearizable, call.deadline).await?;
+            let requester = (&call.identity.tenant, &call.identity.principal);
+            Visibility::of(core, call, &view, requester.0)?;
+            IncreaseRequest { budget, subject, amount }
+                .resolve(&view.state, requester, (&*core.ports.zones, view.now))
+                .map_err(|(field, problem)| AdminError::invalid(field, problem))?
+        }
+        None => return Err(AdminError::invalid("wanted", "names no role, tool or budget")),
     };
     let asked = AccessRequest {
         tenant: call.tenant(&message.tenant)?,
@@ -146,7 +166,7 @@ impl AccessRequest<'_> {
                 ));
             }
             let (wanted, reason) = (self.wanted.clone(), self.reason.trim().to_owned());
-            let for_ms = self.offered_ms(&visibility)?;
+            let for_ms = if wanted.increase().is_some() { 0 } else { self.offered_ms(&visibility)? };
             // Of offers that overlap, `apply` takes one, and with it its approvers. So that one must be open.
             let taken = offer_for(&view.state, &core.actor_in_context(call, view), tenant, &wanted, for_ms);
             let is_closed =
@@ -203,7 +223,10 @@ impl AccessRequest<'_> {
         let mut hasher = Sha3::default();
         hasher.update(command.0);
         hasher.update(self.for_ms.to_be_bytes());
-        for part in [call.identity.principal.as_str(), self.wanted.kind(), self.wanted.name(), self.reason] {
+        let increase =
+            self.wanted.increase().map(|one| format!("{} {} {}", one.budget, one.amount, one.subject));
+        let name = increase.as_deref().unwrap_or(self.wanted.name());
+        for part in [call.identity.principal.as_str(), self.wanted.kind(), name, self.reason] {
             hasher.update((part.len() as u64).to_be_bytes());
             hasher.update(part.as_bytes());
         }

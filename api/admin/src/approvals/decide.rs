@@ -90,7 +90,7 @@ fn check_approver(visibility: &Visibility<'_>, approval: &Approval) -> Result<()
     let Err(reason) = visibility.may_approve(approval) else { return Ok(()) };
     let named = visibility.view.state.approvers_of(approval).filter(|named| !named.names_nobody());
     let who = named.map_or_else(
-        || "anyone with RoleAssign".to_owned(),
+        || format!("anyone with {}", approval.wanted.deciding_permission().name()),
         |named| {
             let roles = named.roles.iter().map(|role| format!("role {role}"));
             roles.chain(texts(&named.principals)).collect::<Vec<_>>().join(", ")

@@ -36,6 +36,8 @@ pub(super) fn rule(state: &State, approval: &Approval) -> Option<String> {
     let Approval { tenant, rule, wanted, .. } = approval;
     let description = if matches!(wanted, ApprovalSubject::Call { .. }) {
         state.call_rule(tenant, rule)?.description
+    } else if let Some(increase) = wanted.increase() {
+        state.budgets.get(&(tenant.clone(), increase.budget.clone()))?.value.description.as_str()
     } else {
         state.plain.access_offers.get(&(tenant.clone(), RecordId::from(rule)))?.value.description.as_str()
     };

@@ -25,7 +25,10 @@ fn info(visibility: &Visibility<'_>, approval: &Approval) -> pb::ApprovalInfo {
     let approvers = state.approvers_of(approval).cloned().unwrap_or_default();
     let digest = match &approval.wanted {
         ApprovalSubject::Call { digest, .. } => digest.0.to_vec(),
-        ApprovalSubject::Role(_) | ApprovalSubject::Tool(_) | ApprovalSubject::BreakGlass(_) => Vec::new(),
+        ApprovalSubject::Role(_)
+        | ApprovalSubject::Tool(_)
+        | ApprovalSubject::BreakGlass(_)
+        | ApprovalSubject::Budget(_) => Vec::new(),
     };
     let decider = approval.decided_by.split_once('/').filter(|(home, _)| *home == approval.tenant.as_str());
     let decider = decider.and_then(|(_, id)| PrincipalId::new(id).ok());
@@ -127,7 +130,7 @@ pub(crate) async fn get(
         ApprovalSubject::Role(role) | ApprovalSubject::BreakGlass(role) => {
             describe::role(&view.state, &tenant, role)
         }
-        ApprovalSubject::Call { .. } | ApprovalSubject::Tool(_) => None,
+        ApprovalSubject::Call { .. } | ApprovalSubject::Tool(_) | ApprovalSubject::Budget(_) => None,
     };
     let calls = crate::subjects::open_calls(core, &view.state, &tenant, &approval.exposed_by);
     // A relay learns nothing about the requester's other calls.

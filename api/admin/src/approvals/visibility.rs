@@ -93,9 +93,9 @@ impl<'a> Visibility<'a> {
     /// If the rule was deleted, anyone who may assign roles is an approver, as in `apply`.
     pub(super) fn may_approve(&self, approval: &Approval) -> Result<(), Reason> {
         let unnamed = Approvers::default();
-        self.view
-            .policy
-            .may_approve(&self.request(), self.view.state.approvers_of(approval).unwrap_or(&unnamed))
+        let request =
+            Request { action: Action::Administer(approval.wanted.deciding_permission()), ..self.request() };
+        self.view.policy.may_approve(&request, self.view.state.approvers_of(approval).unwrap_or(&unnamed))
     }
 
     pub(super) fn has_asked(&self, approval: &Approval) -> bool {

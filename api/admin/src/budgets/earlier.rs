@@ -9,12 +9,13 @@ use only1mcp_domain::cost::{CostBasis, CostRecord};
 use only1mcp_domain::ids::{BudgetId, TenantId};
 use only1mcp_domain::ledger::{EarlierUsage, LimitId, OpeningBalances, OpeningShare, budgets_of_cost};
 use only1mcp_domain::model::{Budget, Measure, NodeRole};
+use only1mcp_domain::records::Keyed as _;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_domain::{State, limits};
 use only1mcp_repair::{charged_tokens, opening_period};
 use only1mcp_totals::{CostHistory, Posting};
 use tokio::task::{AbortHandle, JoinSet};
-use tokio::time::{Duration, sleep};
+use tokio::time::{Duration, Instant, sleep};
 
 use crate::costs::source::{PortSource, TOO_LARGE};
 use crate::error::AdminError;
@@ -25,6 +26,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// A node leaves the work to each member with a lower id for this long.
 const TURN: Duration = Duration::from_secs(2);
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+const WAIT_MAX: Duration = Duration::from_secs(3);
 const TENANTS_AT_ONCE: usize = 8;
 
 /// What to add to a budget.
@@ -61,6 +63,21 @@ pub async fn count_earlier_usage(ports: Ports) {
             }
         }
     }
+}
+
+/// Waits for a few seconds until the budgets that an entry has set are counted. Returns the log index to wait for instead.
+pub(crate) async fn wait_until_counted(ports: &Ports, log_index: u64, deadline: Instant) -> Option<u64> {
+    let counting = |state: &State| {
+        let revision = |one: &Budget| state.budgets.get(&one.key()).map(|stored| stored.revision);
+        state.counting_budgets().any(|budget| revision(budget) == Some(log_index))
+    };
+    let until = Instant::now() + WAIT_MAX.min(deadline.saturating_duration_since(Instant::now()) / 2);
+    let mut has_waited = false;
+    while counting(&ports.cluster.view().state) && Instant::now() < until {
+        has_waited = true;
+        sleep(POLL_INTERVAL / 8).await;
+    }
+    has_waited.then(|| ports.cluster.view().state.last_applied)
 }
 
 async fn take_turn(ports: Ports, tenant: TenantId) {

@@ -40,7 +40,7 @@ fn ask(books: &Books, need: i128) -> i128 {
 }
 
 #[tokio::test]
-async fn each_call_counts_once_and_nothing_is_lent_meanwhile() {
+async fn each_call_counts_once_and_level_36_lends_nothing_meanwhile() {
     let books = Books::new().await;
     let first = books.end(call("ann", 900, &[]));
     books.end(call("bob", 7, &[]));
@@ -65,6 +65,18 @@ async fn each_call_counts_once_and_nothing_is_lent_meanwhile() {
 }
 
 #[tokio::test]
+async fn budget_lends_while_it_counts() {
+    let books = Books::new().await;
+    crate::retention::set_level(&books.0, only1mcp_domain::limits::FEATURE_LEVEL_DEFAULTS);
+    books.end(call("ann", 1_000, &[]));
+    books.set(counting("usd", Measure::Cost, None)).await.unwrap();
+    assert_eq!(ask(&books, USD), USD);
+    count(&books).await;
+    assert_eq!((books.posted("usd"), ask(&books, USD)), (1_000 * USD, USD));
+    assert!(books.0.memory.state().ledger.accounts[&account("usd", "")].is_escrowed());
+}
+
+#[tokio::test]
 async fn existing_and_recreated_budgets_count_only_their_scope() {
     let books = Books::new().await;
     books.end(call("ann", 1, &[]));
@@ -75,7 +87,8 @@ async fn existing_and_recreated_budgets_count_only_their_scope() {
         count(&books).await;
         assert_eq!(books.posted("usd"), 3 * USD);
     }
-    assert!(books.set(budget("usd", Measure::Cost)).await.unwrap_err().message().contains("turned off"));
+    books.set(budget("usd", Measure::Cost)).await.unwrap();
+    assert!(books.0.memory.state().budgets.values().all(|kept| kept.value.earlier.is_some()));
     let delete = pb::DeleteBudgetRequest { budget: "usd".into(), ..Default::default() };
     books.0.budgets(books.key()).delete_budget(delete).await.unwrap();
     books.set(counting("usd", Measure::Cost, Some("ann"))).await.unwrap();

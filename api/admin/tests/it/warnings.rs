@@ -127,7 +127,7 @@ async fn unknown_names_and_oversights_are_reported() {
         ("upstream: files, cost_center: sales, principal: ann, tools: files__read", ""),
         ("upstream: fiels", "there is no upstream fiels (did you mean \"files\"?)"),
         ("cost_center: Sales", "there is no cost center Sales (did you mean \"sales\"?)"),
-        ("project: web", "only calls that name the project in the header X-Only1MCP-Project count"),
+        ("project: web", ""),
         ("principal: anne", "account anne (did you mean \"ann\"?)"),
         ("principal: nina@acme.example", "as a permanent ID"),
         ("model: large", "there is no model large"),

@@ -124,6 +124,7 @@ fn browser_routes() -> Router<Arc<BrowserFlow>> {
         .route("/t/{tenant}/account", get(account::begin))
         .route("/t/{tenant}/console", get(console::begin))
         .route("/t/{tenant}/test-login", get(console::begin_test))
+        .route("/t/{tenant}/approvals/new", get(approval::show_increase).post(approval::ask_for_increase))
         .route("/t/{tenant}/approvals/{id}", get(approval::open).post(approval::take))
         .route("/t/{tenant}/invitation", get(invitation::show).post(invitation::accept))
         .route("/t/{tenant}/login", post(authorize::submit_consent))

@@ -27,6 +27,15 @@ pub(crate) struct AskArgs {
     /// The tool that you want, such as github__merge.
     #[arg(long, group = "wanted")]
     tool: Option<String>,
+    /// The budget of which you want more until its period ends.
+    #[arg(long, group = "wanted", requires = "amount", conflicts_with = "for_ms")]
+    budget: Option<String>,
+    /// The amount to add to the budget, such as 50USD.
+    #[arg(long, requires = "budget")]
+    amount: Option<String>,
+    /// The team, key and so on that the refusal names, if the budget has an amount for each.
+    #[arg(long, value_name = "SUBJECT", requires = "budget")]
+    of: Option<String>,
     #[command(flatten)]
     terms: RequestTerms,
 }
@@ -85,10 +94,12 @@ pub(crate) async fn offers(session: &Session, tenant: String) -> anyhow::Result<
 
 pub(crate) async fn ask(session: &Session, args: AskArgs) -> anyhow::Result<()> {
     let RequestTerms { for_ms, reason, tenant, write } = args.terms;
+    let (amount, subject) = (args.amount.unwrap_or_default(), args.of.unwrap_or_default());
+    let increase = args.budget.map(|budget| Wanted::Increase(pb::WantedIncrease { budget, amount, subject }));
     let request = pb::AskForAccessRequest {
         options: write.options(),
         tenant,
-        wanted: args.role.map(Wanted::Role).or(args.tool.map(Wanted::Tool)),
+        wanted: args.role.map(Wanted::Role).or(args.tool.map(Wanted::Tool)).or(increase),
         for_ms: for_ms.unwrap_or_default(),
         reason,
     };

@@ -184,6 +184,7 @@ pub(crate) fn allows(approval: &pb::ApprovalInfo) -> String {
             format!("{who} may make this call of {what} once, until {end}")
         }
         "call" | "tool" => format!("{who} may use {what} until {end}"),
+        "budget" => format!("{who} gets a further {what} until {end}"),
         _ => format!("{who} has role {what} until {end}"),
     }
 }

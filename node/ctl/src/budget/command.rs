@@ -1,5 +1,7 @@
 //! `ctl budget`: limits on calls, tokens and money, and what is used of them.
 
+use std::io::IsTerminal as _;
+
 use clap::{Args, Subcommand, ValueEnum};
 pub(crate) use only1::own::amount_text;
 use only1mcp_proto::admin as pb;
@@ -13,6 +15,7 @@ use super::recall::{self, RecallArgs};
 use crate::client::session::Session;
 use crate::client::write::{ClearArgs, ConditionalArgs};
 use crate::conventions::verbs::create_only;
+use crate::output::warn;
 use crate::parse;
 use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
 
@@ -21,6 +24,9 @@ const SET_EXAMPLE: &str = "Examples:
     only1mcp ctl budget set monthly --amount 1000calls --per-period month --zone Europe/Berlin
   A hundred calls an hour of GitHub's tools for each principal:
     only1mcp ctl budget set github --amount 100calls --per-period hour --tools 'github__*' --each principal
+  Tiers, of which a person gets the highest:
+    only1mcp ctl budget set people --amount 200USD --per-period month --each principal
+    only1mcp ctl budget set ml --amount 2000USD --per-period month --each principal --group ML
   A directory group's month, and a day for each of its members:
     only1mcp ctl budget set engineering --amount 2000USD --per-period month --group Engineering
     only1mcp ctl budget set engineers --amount 25USD --per-period day --group Engineering --each principal";
@@ -116,7 +122,8 @@ pub(crate) struct SetArgs {
     /// The period after which the budget resets. Minutes and hours follow UTC; `total` never resets.
     #[arg(long, value_enum)]
     per_period: Period,
-    /// Time zone of periods of a day and longer, such as Europe/Berlin; UTC by default.
+    /// Time zone of periods of a day and longer, such as Europe/Berlin. By default a new budget gets the tenant's, and
+    /// an existing one keeps its own.
     #[arg(long, default_value = "")]
     zone: String,
     /// Only calls by members of this directory group. One * stands for any text.
@@ -128,7 +135,7 @@ pub(crate) struct SetArgs {
     /// Only calls with the API key of this id, or with the keys that replace it.
     #[arg(long, value_name = "ID")]
     key_id: Option<String>,
-    /// Only calls that name this project in the header X-Only1MCP-Project.
+    /// Only calls in this project: the one that a call names, or else its caller's only one.
     #[arg(long)]
     project: Option<String>,
     /// Only calls of this principal.
@@ -152,9 +159,15 @@ pub(crate) struct SetArgs {
     /// Only count and report usage: never refuse a call.
     #[arg(long)]
     soft: bool,
-    /// Also count what was already spent in the current period. By default only later calls count. For USD and tokens.
+    /// Count the USD or tokens from before the budget was set. A new budget does that anyway, unless its period is `total`.
     #[arg(long)]
     count_earlier: bool,
+    /// Only show whom the budget would stop at once.
+    #[arg(long)]
+    dry_run: bool,
+    /// Do not ask for confirmation after a warning.
+    #[arg(long, conflicts_with = "dry_run")]
+    yes: bool,
     /// A free-text description.
     #[arg(long, default_value = "")]
     description: String,
@@ -184,10 +197,34 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
 }
 
 async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
-    let (id, tenant) = (args.id.clone(), args.tenant.clone());
+    let (id, tenant, is_dry_run) = (args.id.clone(), args.tenant.clone(), args.dry_run);
+    let asks = !args.yes && std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
+    let clear = args.clear.clear.clone();
     let (options, budget) = (args.clear.added_to(args.write.options()), to_message(args));
-    let request = pb::PutBudgetRequest { options, budget: Some(budget) };
-    session.write_record(("budget", &id), "set", request).await?;
+    let record = Some(pb::Record { kind: Some(pb::record::Kind::Budget(budget.clone())) });
+    let records = vec![pb::WantedRecord { record, clear, ..Default::default() }];
+    let preview = pb::ApplyRequest { records, dry_run: true, take_over: true, ..Default::default() };
+    let shown = match session.call_once(preview).await {
+        Ok(planned) => planned.warnings,
+        Err(status) if is_dry_run => return Err(status.into()),
+        // The write reports the error, or repeats its earlier outcome.
+        Err(_) => Vec::new(),
+    };
+    warn(&shown);
+    if is_dry_run {
+        return session
+            .printer
+            .done(&format!("budget {id} would be set"), &json!({"budget": id, "warnings": shown}));
+    }
+    if asks && !shown.is_empty() {
+        eprint!("Set the budget anyway? [y/N] ");
+        let mut answer = String::new();
+        std::io::stdin().read_line(&mut answer)?;
+        anyhow::ensure!(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"), "nothing was changed");
+    }
+    let mut result = session.send(pb::PutBudgetRequest { options, budget: Some(budget) }).await?.result;
+    result.iter_mut().for_each(|result| result.warnings.retain(|warning| !shown.contains(warning)));
+    session.report_write(&format!("budget {id} is set"), result, json!({"budget": id}))?;
     Box::pin(super::earlier::report_after_set(session, &tenant, &id)).await;
     Ok(())
 }

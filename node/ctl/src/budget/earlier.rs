@@ -51,11 +51,8 @@ pub(super) async fn report_after_set(session: &Session, tenant: &str, id: &str) 
 
 pub(super) fn note(budget: &pb::Budget) {
     let (id, since) = (&budget.id, time_text(budget.created_at_ms));
-    let has_option = budget.measure() != only1mcp_proto::model::Measure::Calls;
-    let option =
-        if has_option { "; `budget set --count-earlier` also counts the period's earlier usage" } else { "" };
     match status(budget) {
-        "not_counted" => eprintln!("note: budget {id} counts calls since it was created, at {since}{option}"),
+        "not_counted" => eprintln!("note: budget {id} counts calls since it was created, at {since}"),
         "counted" if budget.measure() == only1mcp_proto::model::Measure::Tokens => eprintln!(
             "note: budget {id} includes the period's earlier tokens, except those of free calls without a cost record"
         ),
@@ -66,7 +63,7 @@ pub(super) fn note(budget: &pb::Budget) {
             eprintln!("note: budget {id} counts the whole period, including what was spent before it was set")
         }
         _ => eprintln!(
-            "note: budget {id} is still counting earlier usage; unless it is soft, its calls wait or are refused"
+            "note: budget {id} is still counting earlier usage, and until then limits only later calls"
         ),
     }
     if budget.count_earlier && depends_on_uris(budget) {

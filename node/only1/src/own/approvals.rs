@@ -16,6 +16,21 @@ const PAUSE: Duration = Duration::from_secs(1);
 pub enum Command {
     /// List the approvals that you have asked for.
     List,
+    /// Ask for more of a budget, until its period ends.
+    Ask {
+        /// The id of the budget that the refusal names.
+        #[arg(long)]
+        budget: String,
+        /// The amount to add, such as 50USD.
+        #[arg(long)]
+        amount: String,
+        /// The team, key and so on that the refusal names, if the budget has an amount for each.
+        #[arg(long, value_name = "SUBJECT", default_value = "")]
+        of: String,
+        /// Why you need it. Approvers read it, and it stays in the audit trail.
+        #[arg(long)]
+        reason: String,
+    },
     /// Wait for the decision. It succeeds only if the request was approved.
     Wait {
         /// The id of the approval.
@@ -45,6 +60,15 @@ pub(super) fn run(
                 ("LINK", "link"),
             ];
             printer.list(&columns, approvals.iter().map(record).collect())
+        }
+        Command::Ask { budget, amount, of, reason } => {
+            let request =
+                json!({"increase": {"budget": budget, "amount": amount, "subject": of}, "reason": reason});
+            let asked = caller.call("Approvals/AskForAccess", &request)?;
+            let id = text(&asked, "id");
+            let sentence =
+                format!("approval {id} is pending: `only1 approval wait {id}` waits for the decision");
+            printer.done(&sentence, &record(field(&asked, "approval")))
         }
         Command::Wait { id } => {
             let approval = wait(caller, options, &id)?;

@@ -48,6 +48,7 @@ async fn start_run(cluster: &Cluster, parent: &str, budget: &str) -> (String, St
 
 async fn only_the_list_answers(cluster: &Cluster) {
     let listed = [
+        ("Approvals/AskForAccess", json!({"increase": {"budget": "none", "amount": "1"}, "reason": "a"})),
         ("Approvals/EndApproval", json!({"id": "none"})),
         ("Approvals/GetApproval", json!({"id": "none"})),
         ("Approvals/ListApprovals", json!({})),
@@ -67,6 +68,7 @@ async fn only_the_list_answers(cluster: &Cluster) {
         match request {
             None => assert_eq!(answer, admin_port_only(), "{method}"),
             Some(_) if method.ends_with("Approval") => assert_eq!(answer.unwrap_err(), "404 NOT_FOUND"),
+            Some(_) if method.ends_with("Access") => assert_eq!(answer.unwrap_err(), "400 INVALID"),
             Some(_) => assert!(answer.is_ok(), "{method}: {answer:?}"),
         }
         assert_eq!(
@@ -85,6 +87,7 @@ async fn administrator_reaches_nobody_else(cluster: &Cluster) {
     let (run, _) = start_run(cluster, &developer, "1").await;
     let own_key = api(cluster, &admin, WHO_AM_I, json!({})).await.unwrap()["keyId"].clone();
     for (method, request) in [
+        ("Approvals/AskForAccess", json!({"role": "admin", "reason": "a"})),
         ("Costs/ReportCosts", json!({"period": "today"})),
         ("Principals/RevokeKey", json!({"keyId": run})),
         ("Principals/RevokeKey", json!({"keyId": own_key})),

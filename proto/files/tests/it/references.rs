@@ -15,8 +15,8 @@ const NAME: &str = "successor";
 /// The fields that name a principal or a role, and need not keep its id from being reused.
 const NOT_BLOCKING: [&str; 2] = [
     // These end with the principal that they name, or prevent the deletion of the role.
-    "api_key.principal approval.principal budget_override.subject credential.id exposure.principal grant.principal grant.role \
-     group.members group.role group.roles \
+    "api_key.principal approval.principal approval.subject budget_override.subject credential.id exposure.principal \
+     grant.principal grant.role group.members group.role group.roles \
      lease.principal link.principal role.inherits_from scim_user.id upstream_login.principal",
     // These only limit or observe whoever has the id.
     "access_review.roles api_key.roles budget.principal deny.role incident.principal incident.legal_holds inspection_rule.roles \

@@ -31,6 +31,6 @@ messages! {
     Budget <=> model::Budget {
         tenant: text, id: text, scope: message, per: optional_enumeration, measure: enumeration,
         period: enumeration, zone, amount: money, hard, description, created_at as created_at_ms: number,
-        created_by, earlier: optional_message,
+        created_by, earlier: optional_message, is_tier,
     }
 }

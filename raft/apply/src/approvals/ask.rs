@@ -15,8 +15,8 @@ use only1mcp_domain::records::Record as _;
 use only1mcp_domain::state::{State, Versioned};
 
 use crate::activity::check_item;
-use crate::approvals::grants;
 use crate::approvals::step::{forbidden, is_asker, store};
+use crate::approvals::{grants, increase};
 use crate::audit::Report;
 use crate::change::Change;
 use crate::escalation::entitlement::follows_holders;
@@ -81,6 +81,11 @@ pub(super) fn ask(
         ApprovalSubject::Call { .. } => {
             return Err(invalid("wanted", "is a call: make it, and it is parked"));
         }
+        ApprovalSubject::Budget(wanted) => {
+            let new = Approval { reason: reason.to_owned(), ..increase::request(change, request, wanted)? };
+            check_new(change, &new)?;
+            return Ok(store(change, None, new)?.detail("why", reason));
+        }
     }
     let offer = offer_for(state, change.actor(), tenant, wanted, for_ms)?;
     if follows_holders(state) {
@@ -139,7 +144,7 @@ fn encrypted_item<'r>(state: &State, request: &'r ApprovalChange) -> Option<&'r 
     request.encrypted_item.as_ref().filter(|_| state.feature_level() >= limits::release_35::SUCCESSION)
 }
 
-fn waiting(
+pub(super) fn waiting(
     change: &Change<'_>,
     request: &ApprovalChange,
     wanted: ApprovalSubject,

@@ -38,7 +38,7 @@ fn check_approver(
     let roles: Vec<_> = held.flat_map(|grant| holdings::reachable_roles(state, home, &grant.role)).collect();
     let holds = |permission| Holdings::of_roles(state, home, &roles).has(&permission);
     let is_named = match (approvers.names_nobody(), home == tenant) {
-        (true, true) => holds(Permission::RoleAssign),
+        (true, true) => holds(approval.wanted.deciding_permission().clone()),
         (true, false) => home.is_system() && holds(Permission::GlobalAdmin),
         (false, true) => {
             approvers.principals.contains(principal)
@@ -74,8 +74,9 @@ pub(super) fn decide(
     ensure(approves || !reason.is_empty(), "reason", "is empty: say why it is refused")?;
     let is_call = matches!(old.wanted, ApprovalSubject::Call { .. });
     let offer = change.state.plain.access_offers.get(&(old.tenant.clone(), (&old.rule).into()));
-    let is_offered =
-        is_call || offer.is_some_and(|offer| is_asker(change.state, &offer.value, &old.principal));
+    let is_offered = is_call
+        || old.wanted.increase().is_some()
+        || offer.is_some_and(|offer| is_asker(change.state, &offer.value, &old.principal));
     ensure(is_offered || !approves, "approval", "is of somebody who may no longer ask for it: refuse it")?;
     let longest = if is_call { limits::APPROVED_GRANT_MS_MAX } else { old.for_ms };
     ensure(standing_ms <= longest, "standing_ms", &format!("is more than {longest}"))?;

@@ -4,9 +4,11 @@ use std::collections::BTreeSet;
 
 use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
-use only1mcp_domain::ids::{GrantId, PrincipalId, RecordId, RuleId, TenantId};
+use only1mcp_domain::ids::{BudgetId, GrantId, PrincipalId, RecordId, RuleId, TenantId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{AccessOffer, Approval, Grant, InspectionRule, Principal, ToolRestriction};
+use only1mcp_domain::model::{
+    AccessOffer, Approval, Budget, Grant, InspectionRule, Principal, ToolRestriction,
+};
 use only1mcp_domain::state::{State, Versioned};
 
 type Records<I, T> = OrdMap<(TenantId, I), Versioned<T>>;
@@ -18,6 +20,7 @@ pub(crate) struct Dependencies {
     restrictions: Records<RuleId, ToolRestriction>,
     offers: Records<RecordId, AccessOffer>,
     inspection_rules: Records<RecordId, InspectionRule>,
+    budgets: Records<BudgetId, Budget>,
 }
 
 impl Dependencies {
@@ -31,10 +34,11 @@ impl Dependencies {
             restrictions: state.restrictions.clone(),
             offers: state.plain.access_offers.clone(),
             inspection_rules: state.plain.inspection_rules.clone(),
+            budgets: state.budgets.clone(),
         })
     }
 
-    /// Returns, in the order of their keys, the approvals whose principal or grant was changed or deleted, and all those
+    /// Returns, in the order of their keys, the approvals whose principal, grant or budget was changed or deleted, and all those
     /// of a tenant in which a rule or offer was.
     pub(super) fn affected<'s>(&self, state: &'s State) -> Vec<&'s Approval> {
         let mut keys: BTreeSet<(TenantId, RecordId)> = BTreeSet::new();
@@ -47,6 +51,13 @@ impl Dependencies {
             let id =
                 grant.as_str().strip_prefix(Approval::MADE_ID_PREFIX).and_then(|id| RecordId::new(id).ok());
             keys.extend(id.map(|id| (tenant, id)));
+        }
+        let deleted = replaced(&self.budgets, &state.budgets)
+            .into_iter()
+            .filter(|key| !state.budgets.contains_key(key));
+        for tenant in deleted.map(|(tenant, _)| tenant).collect::<BTreeSet<_>>() {
+            let increases = state.approvals(&tenant).filter(|approval| approval.wanted.increase().is_some());
+            keys.extend(increases.map(|approval| (tenant.clone(), approval.id.clone())));
         }
         let of_rules =
             replaced(&self.restrictions, &state.restrictions).into_iter().map(|(tenant, _)| tenant);

@@ -108,7 +108,7 @@ fn why_void(state: &State, approval: &Approval) -> Option<&'static str> {
         (ApprovalStatus::Granted, _) if !stops::is_supported(state) => false,
         // INVARIANT: P12
         (ApprovalStatus::Refused, ApprovalSubject::Call { .. }) if stops::is_supported(state) => false,
-        (ApprovalStatus::Granted, ApprovalSubject::Call { .. }) => has_changed(),
+        (ApprovalStatus::Granted, ApprovalSubject::Call { .. } | ApprovalSubject::Budget(_)) => has_changed(),
         // People who are at work keep their access while it is offered.
         (ApprovalStatus::Granted, wanted) => {
             let offer = state.plain.access_offers.get(&(tenant.clone(), (&approval.rule).into()));

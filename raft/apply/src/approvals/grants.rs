@@ -44,6 +44,11 @@ pub(super) fn give(change: &mut Change<'_>, approval: &mut Approval, for_ms: u64
             let standing = StandingApproval { rule: approval.rule.clone(), tools: one_tool(item)? };
             (own_role(change, approval, "standing", Vec::new())?, Some(standing))
         }
+        // The ledger reads the approval itself.
+        ApprovalSubject::Budget(increase) => {
+            (approval.status, approval.ends_at) = (ApprovalStatus::Granted, increase.until);
+            return Ok(());
+        }
     };
     let ends_at = change.now().plus_ms(for_ms);
     let grant = Grant {

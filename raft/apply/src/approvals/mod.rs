@@ -7,6 +7,7 @@ mod decide;
 mod dependencies;
 mod expiry;
 pub(crate) mod grants;
+mod increase;
 mod step;
 
 pub use ask::offer_for;

@@ -78,7 +78,7 @@ fn narrowed(offer: &AccessOffer, wanted: &ApprovalSubject) -> AccessOffer {
     part.tools = tools.cloned().into_iter().collect();
     part.roles = match wanted {
         ApprovalSubject::Role(role) | ApprovalSubject::BreakGlass(role) => vec![role.clone()],
-        ApprovalSubject::Tool(_) | ApprovalSubject::Call { .. } => Vec::new(),
+        ApprovalSubject::Tool(_) | ApprovalSubject::Call { .. } | ApprovalSubject::Budget(_) => Vec::new(),
     };
     part
 }

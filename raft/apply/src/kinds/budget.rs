@@ -21,6 +21,9 @@ impl Kind for Budget {
     type Options = ();
 
     fn since_level(&self) -> u32 {
+        if self.is_tier {
+            return limits::FEATURE_LEVEL_DEFAULTS;
+        }
         let by_key = self.scope.key.is_some() || self.per == Some(Dimension::Key);
         if by_key || self.group_pattern().is_some() || self.depends_on_team() {
             return limits::RELEASE_36;
@@ -79,6 +82,11 @@ impl Kind for Budget {
         }
         description(&self.description)?;
         ensure(
+            !self.is_tier || self.per == Some(Dimension::Principal),
+            "per",
+            "must be principal in a tier",
+        )?;
+        ensure(
             group.as_ref().is_none_or(|name| name.matches('*').count() <= 1),
             "scope.group",
             "has more than one *",
@@ -96,7 +104,12 @@ impl Kind for Budget {
         let scope = stored_scope(change.state, self);
         let new = Self { scope, earlier: crate::earlier_usage::accept(change, self, old)?, ..self.clone() };
         let Some(old) = old else { return check_no_earlier_usage(change.state, self).map(|()| new) };
-        Ok(Self { created_at: old.created_at, created_by: old.created_by.clone(), ..new })
+        Ok(Self {
+            created_at: old.created_at,
+            created_by: old.created_by.clone(),
+            is_tier: old.is_tier,
+            ..new
+        })
     }
 
     fn after_put(

@@ -277,15 +277,16 @@ impl IdentifiedCaller<'_> {
 }
 
 impl CompiledPolicy {
-    /// Checks whether the caller is among `approvers`, under the circumstances of the request. Its action is not read.
+    /// Checks whether the caller is among `approvers`, under the circumstances of the request. If they name nobody, the
+    /// caller needs the request's action.
     pub fn may_approve(&self, request: &Request<'_>, approvers: &Approvers) -> Result<(), Reason> {
-        let request = Request { action: Action::Administer(&Permission::RoleAssign), ..*request };
         if approvers.names_nobody() {
-            return match self.decide(&request) {
+            return match self.decide(request) {
                 Decision::Allow(_) => Ok(()),
                 Decision::Deny(denial) => Err(denial.reason),
             };
         }
+        let request = Request { action: Action::Administer(&Permission::RoleAssign), ..*request };
         self.check_member(&request, &approvers.roles, approvers.principals.contains(request.principal))
     }
 

@@ -6,11 +6,12 @@
 use std::sync::Arc;
 
 use crate::cost::{Cost, CostBasis};
-use crate::ids::{AuditIndex, BudgetId, TenantId};
+use crate::ids::{AuditIndex, BudgetId, NodeId, TenantId};
 use crate::ledger::{AccountKey, LimitId, Period, limit_of_account};
+use crate::limits::FEATURE_LEVEL_DEFAULTS;
 use crate::model::{Budget, Measure};
 use crate::state::State;
-use crate::time::TimestampMs;
+use crate::time::{HOUR_MS, TimestampMs};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct EarlierUsage {
@@ -20,7 +21,7 @@ pub struct EarlierUsage {
     pub through: AuditIndex,
     /// The number of opening balances that have been posted.
     pub balances_posted: u64,
-    /// Until all are posted, the period lends nothing. INVARIANT: P1
+    /// Whether all are posted.
     pub is_counted: bool,
 }
 
@@ -80,7 +81,31 @@ impl State {
         self.lookup.counting_budgets.iter().filter_map(|key| Some(&self.budgets.get(key)?.value))
     }
 
+    /// Whether the accounts under the budget's id, which may be a deleted budget's, leave room for those of `period`.
+    pub fn can_open_period(&self, budget: &Budget, period: Period) -> bool {
+        let first = budget.account("".into(), TimestampMs(0));
+        let accounts = self.ledger.accounts.range(first.clone()..);
+        accounts
+            .take_while(|(key, _)| key.tenant == first.tenant && key.limit == first.limit)
+            .map(|(key, account)| Period { start: key.start, end: account.end })
+            .all(|other| other == period || other.end <= period.start || other.start >= period.end)
+    }
+
+    /// Whether a call of the node may have been planned before one of the tenant's budgets that count earlier usage.
+    pub fn may_predate_budget(&self, tenant: &TenantId, node: NodeId) -> bool {
+        // A call is planned before it waits for allowances, and on a state that may lag.
+        let settled =
+            self.ledger.settled_through.get(&node).filter(|_| self.feature_level() >= FEATURE_LEVEL_DEFAULTS);
+        let since = TimestampMs(settled.map_or(0, |at| at.0.saturating_sub(HOUR_MS)));
+        let next = self.lookup.budgets_with_earlier.get_next(&(tenant.clone(), since, None));
+        next.is_some_and(|(of, ..)| of == tenant)
+    }
+
+    /// Since release 37 a budget lends while it counts, so that no call is refused for what it may have spent.
     pub(super) fn awaits_opening_balance(&self, key: &AccountKey) -> bool {
+        if self.feature_level() >= FEATURE_LEVEL_DEFAULTS {
+            return false;
+        }
         let LimitId::Budget(id) = &key.limit else { return false };
         let id = (key.tenant.clone(), id.clone());
         let earlier = || self.budgets.get(&id)?.value.earlier;

@@ -7,6 +7,7 @@ use crate::ids::TenantId;
 use crate::ledger::{AccountKey, LimitId};
 use crate::model::{Constraints, Measure, PeriodKind, Quota, RateLimit, RatePeriod};
 use crate::state::State;
+use crate::time::TimestampMs;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Limit {
@@ -55,10 +56,17 @@ impl Limit {
 
 /// Returns the limit of an account; `None` if its record was deleted or sets no limit anymore.
 pub fn limit_of_account(state: &State, key: &AccountKey) -> Option<Limit> {
-    limit_of(state, &key.tenant, &key.limit, &key.subject)
+    limit_of(state, &key.tenant, &key.limit, &key.subject, key.start)
 }
 
-pub(super) fn limit_of(state: &State, tenant: &TenantId, limit: &LimitId, subject: &str) -> Option<Limit> {
+/// `start` is that of the account, which may be lent before its period begins.
+pub(super) fn limit_of(
+    state: &State,
+    tenant: &TenantId,
+    limit: &LimitId,
+    subject: &str,
+    start: TimestampMs,
+) -> Option<Limit> {
     let record = || state.tenants.get(tenant).map(|record| &record.value);
     let role = |id| crate::lookup::role(state, tenant, id).map(|role| &role.constraints);
     let grant = |id: &crate::ids::GrantId| {
@@ -69,7 +77,7 @@ pub(super) fn limit_of(state: &State, tenant: &TenantId, limit: &LimitId, subjec
             let budget = &state.budgets.get(&(tenant.clone(), id.clone()))?.value;
             Some(Limit {
                 measure: budget.measure,
-                amount: state.amount_for(budget, subject),
+                amount: state.amount_at(budget, subject, start.max(state.log_time)),
                 period: budget.period,
                 zone: SmolStr::new(&budget.zone),
                 hard: budget.hard,

@@ -18,6 +18,7 @@
 //! - `lifecycle.rs`: when accounts are opened and forgotten, and how many there may be.
 //! - `surplus.rs`: which closed accounts are forgotten early in a tenant that has many.
 //! - `limit.rs`: what a limit allows, as read from the records of the state.
+//! - `tiers.rs`, `increase.rs`: what a budget allows one subject.
 //! - `holder.rs`: separate accounts for each holder of a reused id.
 //! - `uses.rs`: which limits a call, or the start of a session, touches.
 //!
@@ -31,6 +32,7 @@
 mod account;
 mod earlier;
 mod holder;
+mod increase;
 mod item_subject;
 mod key;
 mod lend;
@@ -41,11 +43,13 @@ mod low_priority;
 mod post;
 mod settle;
 mod surplus;
+mod tiers;
 mod uses;
 
 pub use account::{Account, Lent};
 pub use earlier::{EarlierUsage, OpeningBalances, OpeningShare};
 pub use holder::principal_of;
+pub use increase::{BudgetIncrease, IncreaseRequest};
 pub use item_subject::item_pseudonym;
 pub use key::{AccountKey, LimitId, LimitIdError, Period, subject};
 pub use lend::{Ask, AskPart, Waiter};

@@ -37,6 +37,12 @@ pub struct CallUse<'a, Path = &'a RolePath> {
     pub path: Path,
 }
 
+impl<Path> CallUse<'_, Path> {
+    fn charged_project(&self) -> Option<&ProjectId> {
+        self.project.or(self.owner.implied_project.as_ref())
+    }
+}
+
 /// A limit that a call touches. `start` of the key is zero: the period is not set yet.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TouchedLimit {
@@ -48,7 +54,7 @@ pub struct TouchedLimit {
 pub fn uses(state: &State, call: &CallUse<'_>) -> Vec<TouchedLimit> {
     let mut found = Vec::new();
     let mut touch = |tenant: &TenantId, id: LimitId, subject: Arc<str>| {
-        if let Some(limit) = limit_of(state, tenant, &id, &subject) {
+        if let Some(limit) = limit_of(state, tenant, &id, &subject, TimestampMs(0)) {
             let account =
                 AccountKey { tenant: tenant.clone(), limit: id, subject, start: TimestampMs::default() };
             found.push(TouchedLimit { account, limit });
@@ -80,16 +86,43 @@ pub fn uses(state: &State, call: &CallUse<'_>) -> Vec<TouchedLimit> {
         }
     }
     touch(call.tenant, LimitId::QuotaConcurrency, Arc::from(""));
+    for (budget, subject) in budget_accounts(state, call, &principal) {
+        touch(call.tenant, LimitId::Budget(budget.id.clone()), subject);
+    }
+    found
+}
+
+/// Returns the budgets that count the call, with their subjects. A refusal names the first that is used up, so a higher
+/// tier comes before a lower one.
+fn budget_accounts<'s>(
+    state: &'s State,
+    call: &CallUse<'_>,
+    holder: &Arc<str>,
+) -> Vec<(&'s Budget, Arc<str>)> {
+    let mut found: Vec<(&Budget, Arc<str>)> = Vec::new();
+    let mut former = Vec::new();
     for budget in budgets_for(state, call) {
-        for subject in budget_subjects(state, budget, call, &principal) {
-            touch(call.tenant, LimitId::Budget(budget.id.clone()), subject);
+        for subject in budget_subjects(state, budget, call, holder) {
+            if budget.is_for_each_member() {
+                former.extend(
+                    state.former_tiers(budget, &subject).into_iter().map(|tier| (tier, subject.clone())),
+                );
+            }
+            let lower =
+                found.iter().position(|(tier, _)| tier.is_tier_with(budget) && tier.amount < budget.amount);
+            found.insert(lower.unwrap_or(found.len()), (budget, subject));
+        }
+    }
+    for (tier, subject) in former {
+        if found.iter().all(|(known, _)| known.id != tier.id) {
+            found.push((tier, subject));
         }
     }
     found
 }
 
 /// Returns the budgets whose scope includes a call that ended at `at`, each with the subject under which it counts.
-/// Cost records have no groups, so the caller's current ones count.
+/// For a record from before release 37, which has no groups, the caller's current ones count.
 pub fn budgets_of_cost<'s>(
     state: &'s State,
     tenant: &TenantId,
@@ -99,13 +132,17 @@ pub fn budgets_of_cost<'s>(
     let models = models_of_cost(state, tenant, cost);
     let is_of_holder = at >= state.held_since(&cost.caller_tenant, &cost.principal);
     let is_member = is_of_holder && cost.caller_tenant == *tenant;
-    let groups = if is_member { state.groups_of(tenant, &cost.principal) } else { Vec::new() };
+    let groups = match &cost.groups {
+        Some(recorded) => state.groups_of_call(tenant, recorded),
+        None if is_member => state.groups_of(tenant, &cost.principal),
+        None => Vec::new(),
+    };
     let owner = CostOwner {
         cost_center: cost.cost_center.clone(),
         team: cost.team.clone(),
         key: cost.key.clone(),
         runs: cost.runs.clone(),
-        declared_agent: None,
+        ..CostOwner::default()
     };
     let call = CallUse {
         tenant,
@@ -152,14 +189,14 @@ fn models_of_cost<'a>(state: &'a State, tenant: &TenantId, cost: &'a Cost) -> Ve
 /// Returns the limit that opening an MCP session in `tenant` touches.
 pub fn session_limit(state: &State, tenant: &TenantId) -> Option<TouchedLimit> {
     let id = LimitId::QuotaConnections;
-    let limit = limit_of(state, tenant, &id, "")?;
+    let limit = limit_of(state, tenant, &id, "", TimestampMs(0))?;
     let (tenant, subject, start) = (tenant.clone(), Arc::from(""), TimestampMs::default());
     Some(TouchedLimit { account: AccountKey { tenant, limit: id, subject, start }, limit })
 }
 
 /// Returns a superset of the budgets that apply to the call, in the order of their ids.
 fn budgets_for<'s, P>(state: &'s State, call: &CallUse<'_, P>) -> Vec<&'s Budget> {
-    let project = call.project.map_or("", ProjectId::as_str);
+    let project = call.charged_project().map_or("", ProjectId::as_str);
     let key = call.owner.key.as_ref().map_or("", ApiKeyId::as_str);
     let names = ["", call.principal.as_str(), project, call.upstream.as_str(), key, &call.owner.team];
     let keys: BTreeSet<String> = names
@@ -213,7 +250,7 @@ fn budget_subjects<P>(
         state.feature_level() >= release_35::COST_BASIS
             && name.strip_suffix(call.model).and_then(|rest| rest.strip_suffix('/')).is_some_and(is_provider)
     };
-    let fits = scope.project.as_ref().is_none_or(|project| call.project == Some(project))
+    let fits = scope.project.as_ref().is_none_or(|project| call.charged_project() == Some(project))
         && scope.principal.as_ref().is_none_or(|principal| {
             // A principal of another tenant may have the same name.
             call.principal == principal && call.caller_tenant == call.tenant
@@ -241,7 +278,7 @@ fn budget_subjects<P>(
     vec![match budget.per {
         None => Arc::from(""),
         Some(Dimension::Principal) => caller(),
-        Some(Dimension::Project) => subject(call.project.map_or("", |project| project.as_str())),
+        Some(Dimension::Project) => subject(call.charged_project().map_or("", ProjectId::as_str)),
         Some(Dimension::Tool) => super::item_subject::item_subject(state, budget, call.item),
         Some(Dimension::Upstream) => subject(call.upstream.as_str()),
         Some(Dimension::Model) => subject(call.model),

@@ -32,7 +32,7 @@ impl AccessOffer {
             ApprovalSubject::Role(role) => !self.break_glass && self.roles.contains(role),
             ApprovalSubject::BreakGlass(role) => self.break_glass && self.roles.contains(role),
             ApprovalSubject::Tool(item) => self.tools.iter().any(|tools| tools.matches(item)),
-            ApprovalSubject::Call { .. } => false,
+            ApprovalSubject::Call { .. } | ApprovalSubject::Budget(_) => false,
         }
     }
 }

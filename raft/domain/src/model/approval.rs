@@ -1,14 +1,15 @@
-//! Approval requests: for one call, or for temporary access to a role or a tool.
+//! Approval requests: for one call, for temporary access to a role or a tool, or for more of a budget.
 
 use crate::agent::AgentId;
 use crate::ids::{ApiKeyId, Digest, GrantId, PrincipalId, RecordId, RoleId, RuleId, TenantId};
+use crate::ledger::BudgetIncrease;
 use crate::limits;
-use crate::lookup::Lookup;
-use crate::model::{Confidential, ExposingCall, Glob, KindGroup, KindInfo, ReplayImpact};
+use crate::lookup::{Lookup, set_member};
+use crate::model::{Confidential, ExposingCall, Glob, KindGroup, KindInfo, Permission, ReplayImpact};
 use crate::records::{CountBound, Keyed as _, LINE_BYTES, Record, sum, texts};
 use crate::time::TimestampMs;
 
-/// Who may decide. If no role or principal is named, anyone with `RoleAssign`.
+/// Who may decide. If no role or principal is named, anyone with [`ApprovalSubject::deciding_permission`].
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Approvers {
     pub roles: Vec<RoleId>,
@@ -46,6 +47,8 @@ pub enum ApprovalSubject {
     Tool(String),
     /// A role that is granted immediately, without approval.
     BreakGlass(RoleId),
+    /// Feature level 37.
+    Budget(Box<BudgetIncrease>),
 }
 
 impl ApprovalSubject {
@@ -55,15 +58,26 @@ impl ApprovalSubject {
             Self::Role(_) => "role",
             Self::Tool(_) => "tool",
             Self::BreakGlass(_) => "break_glass",
+            Self::Budget(_) => "budget",
         }
     }
 
-    /// The item or the role.
+    /// The item, the role or the increase.
     pub fn name(&self) -> &str {
         match self {
             Self::Call { item, .. } | Self::Tool(item) => item,
             Self::Role(role) | Self::BreakGlass(role) => role.as_str(),
+            Self::Budget(increase) => &increase.name,
         }
+    }
+
+    pub fn increase(&self) -> Option<&BudgetIncrease> {
+        if let Self::Budget(increase) = self { Some(increase) } else { None }
+    }
+
+    /// Returns what an approver needs if no approvers are named.
+    pub fn deciding_permission(&self) -> &'static Permission {
+        if self.increase().is_some() { &Permission::CostBudgetSet } else { &Permission::RoleAssign }
     }
 }
 
@@ -73,7 +87,7 @@ pub enum ApprovalStatus {
     /// The call may be made once.
     Approved,
     Refused,
-    /// A grant represents it until it expires.
+    /// A grant represents it until it expires. An increase needs none.
     Granted,
 }
 
@@ -98,13 +112,13 @@ pub struct Approval {
     /// The requester.
     pub principal: PrincipalId,
     pub wanted: ApprovalSubject,
-    /// The restriction that requires it (for calls), or the offer under which it was requested.
+    /// The restriction that requires it (for calls), the budget, or the offer under which it was requested.
     pub rule: RuleId,
     pub rule_revision: u64,
     pub status: ApprovalStatus,
     /// The requester's justification; empty for calls.
     pub reason: String,
-    /// How long the grant is to last; 0 for calls. Units: milliseconds.
+    /// How long the grant is to last; 0 for calls and increases. Units: milliseconds.
     pub for_ms: u64,
     pub asked_at: TimestampMs,
     pub ends_at: TimestampMs,
@@ -217,6 +231,7 @@ impl Record for Approval {
         sum([
             texts([self.tenant.as_str(), self.id.as_str(), self.principal.as_str(), self.rule.as_str()]),
             texts([self.wanted.name(), &self.reason, &self.decided_by, &self.answer]),
+            self.wanted.increase().map_or(0, |one| texts([one.budget.as_str(), &one.subject])),
             texts(&self.grant),
             texts(&self.agent),
             texts(&self.issued_key),
@@ -236,6 +251,17 @@ impl Record for Approval {
         if let Some(new) = new {
             lookup.approvals_of.insert(by_asker(new));
             lookup.approvals_by_end.insert(by_end(new));
+        }
+        for (one, is_stored) in [(old, false), (new, true)] {
+            let Some((one, increase)) = one.and_then(|one| Some((one, one.wanted.increase()?))) else {
+                continue;
+            };
+            let member = (one.tenant.clone(), increase.subject.clone(), one.id.clone());
+            set_member(
+                &mut lookup.increases_by_subject,
+                member,
+                is_stored && one.status == ApprovalStatus::Granted,
+            );
         }
     }
 }

@@ -29,6 +29,18 @@ impl Measure {
         }
     }
 
+    pub fn unit(self) -> &'static str {
+        if self == Self::Cost { "USD" } else { self.text() }
+    }
+
+    /// Parses a decimal number of USD, or a whole number of tokens or calls.
+    pub fn units(self, text: &str) -> Option<i128> {
+        match self {
+            Self::Cost => PicoUsd::parse(text).ok().map(|amount| amount.0),
+            Self::Tokens | Self::Calls => text.parse().ok(),
+        }
+    }
+
     /// Returns an amount with its unit, as `2.5 USD` or `1 call`.
     pub fn quantity(self, units: i128) -> String {
         match self {
@@ -201,6 +213,8 @@ pub struct Budget {
     pub hard: bool,
     /// `None`: the budget counts only the calls that begin after it is created.
     pub earlier: Option<crate::ledger::EarlierUsage>,
+    /// True for a budget for each principal that was created since release 37. See [`Budget::is_tier_with`].
+    pub is_tier: bool,
     pub description: String,
     pub created_at: TimestampMs,
     pub created_by: String,
@@ -221,8 +235,8 @@ impl Record for Budget {
     const INFO: KindInfo = KindInfo::new("budget", "budget")
         .summary("Limits cost, tokens or calls in each period.")
         .listed(KindGroup::Costs, 10)
-        .columns("amount measure period scope per soft count_earlier")
-        .main("id description measure amount period per soft count_earlier scope")
+        .columns("amount measure period scope per soft")
+        .main("id description measure amount period per soft scope")
         .presets("measure=cost period=month")
         .page("budgets")
         .impact(ReplayImpact::None);
@@ -247,11 +261,13 @@ impl Record for Budget {
             let member = (budget.tenant.clone(), budget.scope.index_key(), budget.id.clone());
             set_member(&mut lookup.budgets_by_scope, member, is_stored);
             let member = (budget.tenant.clone(), String::new(), budget.id.clone());
+            set_member(&mut lookup.group_tiers, member.clone(), is_stored && budget.is_for_each_member());
             set_member(
                 &mut lookup.hard_team_budgets,
-                member.clone(),
+                member,
                 is_stored && budget.hard && budget.depends_on_team(),
             );
+            let member = (budget.tenant.clone(), budget.created_at, Some(budget.id.clone()));
             set_member(&mut lookup.budgets_with_earlier, member, is_stored && budget.earlier.is_some());
             set_member(&mut lookup.counting_budgets, budget.key(), is_stored && budget.is_counting());
             if let Some(pattern) = budget.group_pattern() {

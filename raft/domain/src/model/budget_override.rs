@@ -1,11 +1,9 @@
 //! Budget overrides: another amount for one subject of a budget that counts each separately.
 
 use crate::ids::{ApiKeyId, BudgetId, RecordId, TenantId};
-use crate::ledger::principal_of;
 use crate::limits;
 use crate::lookup::{self, Lifetime, Lookup, set_member};
 use crate::model::{Budget, Dimension, KindGroup, KindInfo, Measure, ReplayImpact};
-use crate::money::PicoUsd;
 use crate::records::{CountBound, Record, texts};
 use crate::state::State;
 use crate::time::TimestampMs;
@@ -26,10 +24,7 @@ pub struct BudgetOverride {
 impl BudgetOverride {
     /// Returns the amount in units of `measure`; `None` if it is not one.
     pub fn units(&self, measure: Measure) -> Option<i128> {
-        match measure {
-            Measure::Cost => PicoUsd::parse(&self.amount).ok().map(|amount| amount.0),
-            Measure::Tokens | Measure::Calls => self.amount.parse().ok(),
-        }
+        measure.units(&self.amount)
     }
 }
 
@@ -42,12 +37,11 @@ impl State {
             .collect()
     }
 
-    /// Returns the amount that `budget` allows the subject of one of its accounts now.
-    pub fn amount_for(&self, budget: &Budget, subject: &str) -> i128 {
+    /// Returns the budget's amount, or that of the subject's override.
+    pub(crate) fn overridden_amount(&self, budget: &Budget, subject: &str) -> i128 {
         if subject.is_empty() || self.plain.budget_overrides.is_empty() {
             return budget.amount;
         }
-        let subject = if budget.per == Some(Dimension::Principal) { principal_of(subject) } else { subject };
         let applies = |one: &&BudgetOverride| {
             one.budget == budget.id && one.expires_at.is_none_or(|at| self.log_time < at)
         };

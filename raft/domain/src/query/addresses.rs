@@ -1,7 +1,20 @@
 //! Where people reach a tenant.
 
-use crate::ids::TenantId;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+
+use crate::ids::{BudgetId, TenantId};
+use crate::ledger::{AccountKey, LimitId};
+use crate::limits::FEATURE_LEVEL_DEFAULTS;
+use crate::model::Dimension;
 use crate::state::State;
+
+/// Returns the page that asks for more of a budget, relative to the tenant's `approvals/`.
+pub fn increase_path(budget: &BudgetId, subject: &str) -> String {
+    const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_');
+    let [budget, subject] =
+        [budget.as_str(), subject].map(|text| utf8_percent_encode(text, ESCAPED).to_string());
+    format!("new?budget={budget}{}{subject}", if subject.is_empty() { "" } else { "&subject=" })
+}
 
 impl State {
     /// Returns the configured origin of the tenant's gateway. That of its login comes first, because a login works
@@ -14,6 +27,16 @@ impl State {
             Some(format!("https://{domain}"))
         };
         of_login.or_else(of_catalog).or_else(of_domain)
+    }
+
+    /// Returns the URL at which people ask for more of an account; `None` unless it is a budget's.
+    pub fn increase_page(&self, AccountKey { tenant, limit, subject, .. }: &AccountKey) -> Option<String> {
+        let LimitId::Budget(id) = limit else { return None };
+        let budget = self.budgets.get(&(tenant.clone(), id.clone()));
+        let budget = budget.filter(|_| self.feature_level() >= FEATURE_LEVEL_DEFAULTS)?;
+        let path =
+            increase_path(id, if budget.value.per == Some(Dimension::Principal) { "" } else { subject });
+        Some(format!("{}/t/{tenant}/approvals/{path}", self.public_address(tenant).unwrap_or_default()))
     }
 
     /// Returns the URL of the tenant's page for developers; only its path if no address is configured.

@@ -108,9 +108,14 @@ impl State {
         self.rule_of(approval).map(|(approvers, _)| approvers)
     }
 
-    /// Returns the approvers and the revision of the rule or offer behind an approval.
+    /// Returns the approvers and the revision of the rule or offer behind an approval. Edits of a budget do not count.
     pub fn rule_of(&self, approval: &Approval) -> Option<(&Approvers, u64)> {
         let (tenant, rule) = (approval.tenant.clone(), &approval.rule);
+        if let Some(increase) = approval.wanted.increase() {
+            static UNNAMED: Approvers =
+                Approvers { roles: Vec::new(), principals: Vec::new(), relays: Vec::new() };
+            return self.budgets.contains_key(&(tenant, increase.budget.clone())).then_some((&UNNAMED, 0));
+        }
         if matches!(approval.wanted, ApprovalSubject::Call { .. }) {
             return self.call_rule(&tenant, rule).map(|rule| (rule.approvers, rule.revision));
         }

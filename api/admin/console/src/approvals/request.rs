@@ -45,6 +45,7 @@ impl Request {
     pub(super) fn view(&self, ctx: &Context) -> ApprovalView<'_> {
         let Self { approval, details } = self;
         let (kind, name) = match approval.rule.split_once(':') {
+            _ if approval.kind == "budget" => ("budget", approval.rule.as_str()),
             _ if approval.kind != "call" => ("access_offer", approval.rule.as_str()),
             Some(("inspection", id)) => ("inspection_rule", id),
             _ => ("restriction", approval.rule.as_str()),
@@ -140,7 +141,7 @@ impl Request {
                 div.stack {
                     (view.summary())
                     (view.call())
-                    @if approval.kind != "call" { (self.permissions()) }
+                    @if !["call", "budget"].contains(&approval.kind.as_str()) { (self.permissions()) }
                     @if approval.may_decide { (decide::form(ctx, approval, &view, rejection)) }
                 }
                 div.stack {

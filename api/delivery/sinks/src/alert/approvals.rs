@@ -76,6 +76,9 @@ impl<'a> ApprovalFields<'a> {
             "item" => self.item.into(),
             "rule" => self.rule.into(),
             "reason" => self.reason.into(),
+            "terms" if self.wanted == "budget" => {
+                format!("Until the budget's period ends. The reason given: {}", self.reason).into()
+            }
             "terms" if self.for_ms == 0 => "One call. Its arguments are shown to approvers.".into(),
             "terms" => {
                 let lasts = SignedDuration::from_millis(self.for_ms.cast_signed());

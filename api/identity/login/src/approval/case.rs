@@ -6,7 +6,7 @@ use only1mcp_domain::activity::{Caller, ItemKind, Refusal};
 use only1mcp_domain::command::Command;
 use only1mcp_domain::decide::{Action, CallContext, Context, Reason, Request, UnspecifiedContext};
 use only1mcp_domain::ids::{ApiKeyId, DecisionId, PrincipalId, RecordId};
-use only1mcp_domain::model::{ApiKey, Approval, ApprovalChange, ApprovalStep, Approvers, Permission};
+use only1mcp_domain::model::{ApiKey, Approval, ApprovalChange, ApprovalStep, Approvers};
 
 use crate::auth_request::random;
 use crate::http_request::HttpRequest;
@@ -42,7 +42,7 @@ impl<'c> ApprovalCase<'c> {
         let Candidate { principal, key, ip, mfa } = candidate;
         let (tenant, zones) = (&self.approval.tenant, self.store.port.zones());
         let context = Context { now: self.view.now, ip, mfa, project: None, server: None, zones, call };
-        let action = Action::Administer(&Permission::RoleAssign);
+        let action = Action::Administer(self.approval.wanted.deciding_permission());
         let request = Request { tenant, caller_tenant: tenant, principal, key, action, context };
         self.view.policy.may_approve(&request, among)
     }
@@ -79,7 +79,7 @@ impl<'c> ApprovalCase<'c> {
             },
             tenant: self.approval.tenant.clone(),
             kind: ItemKind::Administration,
-            item: format!("Approvals/DecideApproval {}", Permission::RoleAssign.name()),
+            item: format!("Approvals/DecideApproval {}", self.approval.wanted.deciding_permission().name()),
             reason,
             limit: None,
             revision: self.view.state.policy_revision,

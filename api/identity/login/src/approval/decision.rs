@@ -42,6 +42,8 @@ impl ApprovalView<'_> {
         let is_call = self.kind == "call";
         let first = if is_call {
             "This call, once".to_owned()
+        } else if self.kind == "budget" {
+            "Until the budget's period ends".to_owned()
         } else {
             format!("{}, as requested", lasting(self.for_ms))
         };

@@ -3,6 +3,7 @@
 
 mod case;
 mod decision;
+mod increase;
 mod pages;
 mod relay;
 mod render;
@@ -10,5 +11,6 @@ mod view;
 pub mod words;
 
 pub use decision::ApprovalDecision;
+pub(crate) use increase::{ask_for_increase, show_increase};
 pub(crate) use pages::{open, take};
 pub use view::{ApprovalView, EarlierCall};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use axum::extract::{Path, State};
 use http::StatusCode;
-use maud::html;
+use maud::{Markup, html};
 use only1mcp_design::Tone;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::limits;
@@ -20,11 +20,12 @@ use crate::authorize::with_providers;
 use crate::browser::BrowserFlow;
 use crate::continue_login::PendingLogin;
 use crate::http_request::HttpRequest;
+use crate::page::Page;
 use crate::port::ProposalError;
 use crate::site::Site;
 
 /// The cookie that names the browser's login, so that the next link needs none.
-const LOGIN: &str = "only1mcp-approver";
+pub(super) const LOGIN: &str = "only1mcp-approver";
 
 type ApprovalPath = Path<(String, String)>;
 
@@ -33,18 +34,23 @@ fn check_id(site: &Site, id: &str) -> Result<(), Answer> {
     if is_valid { Ok(()) } else { Err(unknown(site)) }
 }
 
-fn log_in_first(site: &Site, id: &str, console_url: Option<&str>, alert: &str) -> Result<Answer, Answer> {
+/// Adds the tenant's logins to the page, and then `other`. They lead to `next`, which is relative to `approvals/`.
+pub(super) fn log_in_first(site: &Site, page: Page<'_>, next: &str, other: Markup) -> Result<Answer, Answer> {
     let asked = AuthRequest {
         client: "Approvals".to_owned(),
-        approval: Some(id.to_owned()),
+        approval: Some(next.to_owned()),
         ..AuthRequest::new(site)?
     };
+    Ok(asked.keep(site, with_providers(page, site, &asked).markup(other).done()))
+}
+
+fn log_in_to_see(site: &Site, id: &str, console_url: Option<&str>, alert: &str) -> Result<Answer, Answer> {
     let page = site
         .page("Log in to see an approval")
         .text("You can review the request before you decide.")
         .alert(alert);
     let console = html! { @if let Some(url) = console_url { a.button href=(url) { "Open in the console" } } };
-    Ok(asked.keep(site, with_providers(page, site, &asked).markup(console).done()))
+    log_in_first(site, page, id, console)
 }
 
 /// Unrelated people do not learn that the approval exists.
@@ -55,7 +61,7 @@ fn unknown(site: &Site) -> Answer {
 
 impl BrowserFlow {
     /// Returns this browser's completed login for approvals with the id `request_id`.
-    async fn approver_login<'g>(
+    pub(super) async fn approver_login<'g>(
         &'g self,
         site: &Site,
         request: &'g HttpRequest,
@@ -87,7 +93,7 @@ pub(crate) async fn open(
     let Some(pending) =
         flow.approver_login(&site, &request, request.cookie(LOGIN).unwrap_or_default()).await?
     else {
-        return log_in_first(&site, &id, console_url, "");
+        return log_in_to_see(&site, &id, console_url, "");
     };
     let case = ApprovalCase::find(&flow.store, &pending.key, &id).ok_or_else(|| unknown(&site))?;
     Ok(match pending.check(&case) {
@@ -108,7 +114,7 @@ pub(crate) async fn take(
     let site = flow.store.active_site(&tenant, &request)?;
     check_id(&site, &id)?;
     let Some(pending) = flow.approver_login(&site, &request, request.get("request")).await? else {
-        return log_in_first(
+        return log_in_to_see(
             &site,
             &id,
             None,
@@ -126,7 +132,8 @@ pub(crate) async fn take(
 impl PendingLogin<'_> {
     /// Leads to the approval for which the person has logged in.
     pub(crate) fn to_approval(&self, id: &str) -> Answer {
-        let answer = see_other(&self.site.path(&format!("approvals/{id}?console=no")));
+        let query = if id.contains('?') { "" } else { "?console=no" };
+        let answer = see_other(&self.site.path(&format!("approvals/{id}{query}")));
         self.site.with_cookie(answer, (LOGIN, &self.asked.id), limits::LOGIN_STEPS_MS / 1_000)
     }
 

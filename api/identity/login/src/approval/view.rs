@@ -126,6 +126,7 @@ impl ApprovalView<'_> {
             ("refused", _) => {
                 (Tone::Warning, "Your request was rejected. You can ask again with another reason.")
             }
+            (_, "budget") => (Tone::Success, "The budget is increased until this expires. Repeat your call."),
             _ => (Tone::Success, "You have this access until it expires."),
         };
         callout(tone, text)

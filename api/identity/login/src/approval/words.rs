@@ -22,6 +22,7 @@ pub fn title(kind: &str, wanted: &str) -> String {
         "call" => "Call",
         "tool" => "Access to",
         "break_glass" => "Break-glass role",
+        "budget" => "Budget increase of",
         _ => "Role",
     };
     format!("{lead} {}", visible(wanted))

@@ -159,7 +159,7 @@ impl Content<'_> {
         html! {
             dl.facts { @for (command, text) in commands { div { dt { code { "only1 " (command) } } dd { (text) } } } }
             p.muted {
-                "For more access or a higher limit, send the whole message to the gateway's administrators. Its code, such as "
+                "For more of a budget, open the link in the refusal. For more access, send the whole message to the gateway's administrators. Its code, such as "
                 code { "no_permission" } ", tells them why the call was refused."
             }
         }

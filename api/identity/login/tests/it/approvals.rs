@@ -1,10 +1,11 @@
 //! The page of an approval: who gets its buttons, and what it shows of a stranger's arguments.
 
 use only1mcp_domain::command::{Actor, Command};
-use only1mcp_domain::ids::{Digest, RecordId, TenantId};
+use only1mcp_domain::ids::{BudgetId, Digest, RecordId, TenantId};
 use only1mcp_domain::limits::{APPROVAL_ARGUMENTS_BYTES_MAX, APPROVAL_REASON_BYTES_MAX, LOGIN_STEPS_MS};
 use only1mcp_domain::model::{
-    ApprovalChange, ApprovalStatus, ApprovalStep, Approvers, Confidential, Constraints, Role, ToolRestriction,
+    ApprovalChange, ApprovalStatus, ApprovalStep, Approvers, Budget, Confidential, Constraints, Dimension,
+    Measure, PeriodKind, Role, ToolRestriction,
 };
 use only1mcp_login::{ConsoleSite, LoginPort as _};
 
@@ -65,6 +66,53 @@ async fn opened(world: &World) -> Browser<'_> {
 
 fn status(world: &World) -> ApprovalStatus {
     world.cluster.state().0.approval(&TenantId::system(), &RecordId::new("one").unwrap()).unwrap().status
+}
+
+#[tokio::test(start_paused = true)]
+async fn link_of_a_refusal_asks_for_more_after_a_login() {
+    let world = World::with_pat().await;
+    let budget = Budget {
+        tenant: TenantId::system(),
+        id: BudgetId::new("a/b+c").unwrap(),
+        scope: Default::default(),
+        per: Some(Dimension::Principal),
+        measure: Measure::Calls,
+        period: PeriodKind::Total,
+        zone: String::new(),
+        amount: 2,
+        hard: true,
+        earlier: None,
+        is_tier: true,
+        description: String::new(),
+        created_at: Default::default(),
+        created_by: "root".to_owned(),
+    };
+    world.cluster.put(budget.clone());
+    let account = budget.account("pat".into(), Default::default());
+    let link = world.cluster.state().0.increase_page(&account).unwrap();
+    let mut browser = world.browser();
+    browser.open(&link).await.log_in(PASSWORD).await.says("Additional amount (calls)");
+    let typed = |amount| [("amount", amount), ("reason", "a deadline")];
+    browser.press("Send request", &typed("5USD")).await.says("The amount must be a number");
+    browser
+        .clone()
+        .press("Send request", &[("amount", "5"), ("reason", "x"), ("request", "")])
+        .await
+        .says("a password");
+    assert!(world.cluster.state().0.plain.approvals.is_empty());
+    browser
+        .press("Send request", &typed("5"))
+        .await
+        .says("Budget increase of 5 calls on a/b+c")
+        .says("is waiting");
+    assert!(!browser.page.text.contains("Your decision"));
+
+    browser.open(&link).await;
+    let mut tenant = world.cluster.state().0.tenants.values().next().unwrap().value.clone();
+    tenant.network_config.ip_allowlist = vec!["198.51.100.0/24".parse().unwrap()];
+    world.cluster.put(tenant);
+    world.come_from("203.0.113.7");
+    browser.press("Send request", &typed("6")).await.says("ip_not_allowed");
 }
 
 #[tokio::test(start_paused = true)]

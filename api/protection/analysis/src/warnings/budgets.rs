@@ -1,6 +1,7 @@
 //! Finds the budgets that are used up in ways that a preview does not show: by usage from before they were set, or in the
-//! account of a caller who was not tried. Also finds new budgets that repeat another.
+//! account of a caller who was not tried. Also finds new budgets that repeat another, and tiers without effect.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -8,13 +9,16 @@ use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{BudgetId, TenantId};
 use only1mcp_domain::ledger::LimitId;
 use only1mcp_domain::lookup::of_tenant;
-use only1mcp_domain::model::{AnyRecord, Budget};
+use only1mcp_domain::model::{AnyRecord, Budget, Dimension};
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_text::visible;
 
 use super::outages::Outage;
 use super::review::Review;
 use crate::lint::RecordEdit;
+
+const NAMED_MAX: usize = 20;
 
 /// The opening balances of budgets, by subject.
 pub type EarlierSpend = BTreeMap<(TenantId, BudgetId), BTreeMap<Arc<str>, i128>>;
@@ -25,7 +29,40 @@ pub fn starts_counting(before: &State, budget: &Budget) -> bool {
     budget.hard && budget.is_counting() && old.is_none_or(|old| old.value.earlier.is_none())
 }
 
+/// Lists the subjects that have used most.
+fn biggest_users(budget: &Budget, used: &BTreeMap<Arc<str>, i128>) -> String {
+    let mut all: Vec<_> = used.iter().collect();
+    all.sort_by_key(|(_, units)| Reverse(**units));
+    let named = all.iter().take(NAMED_MAX).map(|(subject, units)| {
+        let name = if subject.is_empty() { "calls without one".to_owned() } else { visible(subject) };
+        format!("{name} with {}", budget.measure.quantity(**units))
+    });
+    let more = (all.len() > NAMED_MAX).then(|| format!("and {} more", all.len() - NAMED_MAX));
+    named.chain(more).collect::<Vec<_>>().join(", ")
+}
+
 impl Review {
+    /// Finds a tier that can never be anybody's highest, because a tier for everybody has more.
+    pub(super) fn idle_tier(&self, edit: &RecordEdit) -> Option<String> {
+        let Some(AnyRecord::Budget(new)) = &edit.new else { return None };
+        if new.per != Some(Dimension::Principal) || !self.may_read(&new.tenant, "budget") {
+            return None;
+        }
+        let tiers = of_tenant(&self.after.budgets, &new.tenant).filter(|other| other.is_tier_with(new));
+        let (low, high) = tiers
+            .flat_map(|other| [(new, other), (other, new)])
+            .find(|(low, high)| high.scope.group.is_none() && low.amount < high.amount)?;
+        Some(format!(
+            "budget {}: people get their highest tier, so the {} of {} replace the {} of {}. To give some people less, make \
+             the lowest amount the one for everybody",
+            new.id,
+            high.measure.quantity(high.amount),
+            high.id,
+            low.measure.quantity(low.amount),
+            low.id
+        ))
+    }
+
     pub(super) fn duplicate_budget(&self, edit: &RecordEdit) -> Option<String> {
         let (None, Some(AnyRecord::Budget(new))) = (&edit.old, &edit.new) else { return None };
         if !self.may_read(&new.tenant, "budget") {
@@ -53,7 +90,8 @@ impl Review {
             one.reason == Reason::BudgetExceeded
                 && one.limit.as_ref().is_some_and(|of| of.account.limit == limit)
         });
-        if !budget.hard || is_reported {
+        // An outage does not say who is stopped.
+        if !budget.hard || (is_reported && budget.per.is_none()) {
             return None;
         }
         let (mut used, sees_costs) = (BTreeMap::new(), self.may_read(&budget.tenant, "budget"));
@@ -86,10 +124,11 @@ impl Review {
             _ if !sees_costs => String::new(),
             None => format!(", with {most} in this period"),
             Some(per) => format!(
-                " for {} {}{}",
+                " for {} {}{} ({})",
                 used.len(),
                 per.text().replace('_', " "),
-                if used.len() == 1 { "" } else { "s" }
+                if used.len() == 1 { "" } else { "s" },
+                biggest_users(budget, &used)
             ),
         };
         Some(format!(

@@ -44,12 +44,12 @@ const IS_SOFT: &Choices<bool> =
     &[("", "Refuse further calls (hard)", false), ("soft", "Only report it (soft)", true)];
 /// The fields of the scope that have suggestions, with their labels and hints.
 const PICKERS: [(&str, &str, &str); 6] = [
-    ("group", "Group", "The id or name of a group."),
+    ("group", "Group", "The id or name of a group. Of several amounts for each person, the highest applies."),
     ("team", "Team", ""),
     ("cost_center", "Cost center", ""),
     ("upstream", "Upstream or model provider", ""),
     ("tool", "Tool or model", ""),
-    ("project", "Project", "Only calls that name the project in the header X-Only1MCP-Project count."),
+    ("project", "Project", "Calls that name it, and those of people who have no other project."),
 ];
 const API_FIELDS: [(&str, &str); 12] = [
     ("scope.group", "group"),
@@ -115,7 +115,7 @@ async fn fields(ctx: &Context, rejection: &Rejection) -> Markup {
             }
         }
         p.field-hint {
-            "It counts from now on, in periods of UTC. Earlier usage and other time zones are under "
+            "Money and tokens that were already spent in this period count. Periods follow the tenant's time zone; others are under "
             (ctx.anchor("records/budget", "Advanced")) "."
         }
         div.actions {
@@ -131,7 +131,7 @@ async fn page(ctx: &Context, rejection: Rejection) -> Outcome {
     if let Some(url) = ctx.link("budgets", &[]) {
         page = page.parent("Budgets", url);
     }
-    page.description("Limit what calls may cost in each period. If the budget would stop a tool right away, you are asked first.")
+    page.description("Limit what calls may cost in each period. If the budget would stop anybody right away, you are asked first.")
         .add(html! { div.narrow { (Card::new("").body(form)) } })
         .reply()
 }
