@@ -9,7 +9,7 @@ use only1mcp_domain::price::Meter;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::Measure;
-use pb::CostDimension::{Day, Model, Month, Principal};
+use pb::CostDimension::{Basis, Day, Model, Month, Principal};
 use pb::CostRepair::{Refund, Reprice, Restore};
 
 use crate::cost_repair_world::{Books, USD, budget, call};
@@ -171,6 +171,12 @@ async fn added_rate_leaves_the_priced_usage_alone() {
     books.put(price("acme", &[("output", "0.002"), ("search", "0.01")])).await;
     books.lead_until_corrected().await;
     assert_eq!(books.total("").await, ("0.11".into(), 0));
+    let (from_ms, to_ms) = (NOW_MS, NOW_MS + DAY_MS);
+    let by_basis = pb::ReportCostsRequest { from_ms, to_ms, by: Basis.into(), ..Default::default() };
+    for group in costs::report(&books.0, by_basis).await.unwrap().groups {
+        let units: u64 = group.units.iter().map(|of| of.units).sum();
+        assert_eq!(units, if group.key == "reported" { 20 } else { 0 }, "{}", group.key);
+    }
     assert_eq!(books.repair(Reprice, &[]).await, "0 by 0, 1 unchanged");
 }
 

@@ -61,10 +61,12 @@ impl<'a> Posting<'a> {
         self.record.adjustment.as_ref().is_some_and(|of| of.action == AdjustmentKind::Reassign)
     }
 
-    /// Returns the units that the record adds. Only a move changes those of an earlier call.
+    /// Returns the units that the record adds. Only a move or a first price takes those of an earlier call along.
     pub fn units(self) -> impl Iterator<Item = (Meter, i128)> {
         let (cost, sign) = match &self.record.adjustment {
-            Some(adjustment) if self.is_move() => (self.call(), adjustment.calls.signum()),
+            Some(adjustment) if self.is_move() || adjustment.action == AdjustmentKind::FirstPrice => {
+                (self.call(), adjustment.calls.signum())
+            }
             _ => (self.record.cost.as_deref(), 1),
         };
         let lines = cost.into_iter().flat_map(|cost| &cost.lines);
