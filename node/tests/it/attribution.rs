@@ -120,10 +120,11 @@ async fn costs_stay_with_groups(cluster: &Cluster) {
     let report = report().await;
     assert_eq!(groups(&report), ["payroll 1.75", "sales 1.75", " 1"]);
     assert_eq!(report["total"]["cost_usd"], "3.75");
-    let query = "SELECT value AS g, sum(total_cost) = 1.75 AS agrees FROM cost_records, jsonb_array_elements_text(groups) \
-                 WHERE user_id = 'developer' GROUP BY 1 ORDER BY 1";
-    let rows = cluster.ctl(1, &["sql", query, "--tenant", "acme"]).await;
-    assert_eq!(rows, json!([{"g": "payroll", "agrees": true}, {"g": "sales", "agrees": true}]));
+    let page = include_str!("../../../deploy/manual/guides/sql.md");
+    let example = page.lines().find(|line| line.contains("_text(groups)")).unwrap().trim_end_matches(';');
+    let query = format!("SELECT group_id FROM ({example}) AS costs WHERE cost = 1.75 ORDER BY 1");
+    let rows = cluster.ctl(1, &["sql", query.as_str(), "--tenant", "acme"]).await;
+    assert_eq!(rows, json!([{"group_id": "payroll"}, {"group_id": "sales"}]));
     let preview = ctl(cluster, "statement preview this-month").await;
     let payroll = json!({"id": "payroll", "name": "Wages", "cost_usd": "1.75"});
     assert_eq!(preview["statements"][1]["groups"][0], payroll, "{preview}");
