@@ -19,10 +19,11 @@ use crate::client::session::{Connection, Session};
 use crate::output::Output;
 
 /// The other new fields of requests, which the previous release may ignore.
-const HARMLESS_FIELDS: [&str; 12] = [
+const HARMLESS_FIELDS: [&str; 13] = [
     // Only the server sets these.
     "Approval.issued_key",
     "KeyTerms.made_by",
+    "Wanted.increase",
     // The count is shown as unknown.
     "ListGroupsRequest.count_members",
     // That release asks for no confirmation.
