@@ -59,7 +59,7 @@ async fn budgets_count_their_period_and_give_the_highest_tier() {
         }
         (client, key)
     };
-    let ((mut ann, _), (mut bob, bobs_key)) = (person("ann").await, person("bob").await);
+    let ((mut ann, anns_key), (mut bob, bobs_key)) = (person("ann").await, person("bob").await);
     let posted = async |id: &str| ctl(&cluster, &format!("budget show {id}")).await[0]["posted"].clone();
     eventually("all calls are posted", async || posted("first").await == "6").await;
     ctl(&cluster, "budget set web --amount 99USD --per-period month --project web --wait").await;
@@ -74,6 +74,25 @@ async fn budgets_count_their_period_and_give_the_highest_tier() {
     assert_eq!(spend_all(&mut ann).await.0, 0);
     ctl(&cluster, "group update ml --add-member ann --wait").await;
     assert_eq!(spend_all(&mut ann).await.0, 2, "the higher tier includes what she had spent");
+
+    // Without a tier for everybody, the one that she has left still knows what she has spent.
+    ctl(&cluster, "budget set junior --amount 1calls --per-period total --each principal --group junior")
+        .await;
+    ctl(&cluster, "budget set senior --amount 3calls --per-period total --each principal --group senior")
+        .await;
+    ctl(&cluster, "budget override set ml ann --amount 20USD").await;
+    ctl(&cluster, "group update junior --add-member ann --wait").await;
+    assert_eq!(spend_all(&mut ann).await.0, 1);
+    ctl(&cluster, "group update senior --add-member ann").await;
+    ctl(&cluster, "group update junior --remove-member ann --wait").await;
+    let (calls, refusal) = spend_all(&mut ann).await;
+    assert!(
+        calls == 2 && refusal.contains("(limit budget/senior of ann) (0 calls left"),
+        "{calls} {refusal}"
+    );
+    assert_eq!(posted("senior").await, "3");
+    let own = cluster.try_ctl(1, &anns_key, &["budget", "mine"]).await.unwrap().to_string();
+    assert!(own.contains("senior") && !own.contains("junior"), "{own}");
 
     let (calls, refusal) = spend_all(&mut bob).await;
     let link = refusal.split(' ').find(|word| word.ends_with("/t/shop/approvals/new?budget=each"));

@@ -104,6 +104,10 @@ impl Enforcer {
         let (mut refused, mut refusal) = self.describe_refusal(facts, kind, item, reason, denial.as_ref());
         refusal.limit.clone_from(&limit);
         refused.decision = self.write_durably(refusal).await;
+        // The trail has the account that is used up. The caller knows only their present tier.
+        let limit = limit.map(|(account, end)| {
+            (AccountKey { limit: self.view().state.shown_limit(&account), ..account }, end)
+        });
         let is_of_run = limit.as_ref().is_some_and(|(account, _)| matches!(account.limit, LimitId::Run(_)));
         if is_of_run && reason == Reason::BudgetExceeded {
             refused.message = refused.message.replace(reason.ask(), "start a run with a higher budget");
@@ -133,7 +137,8 @@ impl Enforcer {
             reason == Reason::BudgetExceeded && account.tenant == facts.caller.identity.tenant
         });
         if let Some(page) = account.and_then(|account| self.view().state.increase_page(account)) {
-            refused.message = format!("{}. Ask for more at {page} if you need it", refused.message);
+            refused.message =
+                format!("{}. Ask for more at {page} or with `only1 approval ask`", refused.message);
         }
         refused.limit = limit.filter(|_| !never_fits);
         self.with_help(facts, refused)
@@ -152,7 +157,7 @@ impl Enforcer {
     fn describe_remainder(&self, account: &AccountKey, end: TimestampMs) -> Option<String> {
         let state = self.parts.cluster.state();
         let limit = limit_of_account(&state, account).filter(|_| !account.limit.counts_permits())?;
-        let posted = state.ledger.accounts.get(account).map_or(0, |found| found.posted);
+        let posted = state.shown_posted(account);
         let left = limit.measure.quantity(limit.amount.saturating_sub(posted).max(0));
         Some(match i64::try_from(end.0).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok()) {
             Some(at) => format!("{left} left; resets at {at}"),

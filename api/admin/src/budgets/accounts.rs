@@ -54,8 +54,7 @@ pub(crate) async fn list(
                 && (message.subject.is_empty()
                     || [&*key.subject, principal_of(&key.subject)].contains(&message.subject.as_str())
                     || pseudonym.as_deref() == Some(&*key.subject))
-                && (message.budget_percent_min == 0
-                    || has_used_budget(view, key, account, message.budget_percent_min))
+                && (message.budget_percent_min == 0 || has_used_budget(view, key, message.budget_percent_min))
         },
         format_key,
     );
@@ -66,10 +65,10 @@ pub(crate) async fn list(
     Ok(pb::ListAccountsResponse { read: core.read_info(view), accounts, next_page_token })
 }
 
-fn has_used_budget(view: &View, key: &AccountKey, account: &Account, percent: u32) -> bool {
+fn has_used_budget(view: &View, key: &AccountKey, percent: u32) -> bool {
     matches!(key.limit, LimitId::Budget(_))
         && limit_of_account(&view.state, key).is_some_and(|limit| {
-            account.posted.saturating_mul(100) >= limit.amount.saturating_mul(percent.into())
+            view.state.shown_posted(key).saturating_mul(100) >= limit.amount.saturating_mul(percent.into())
         })
 }
 
@@ -166,6 +165,8 @@ fn to_wire(
 ) -> pb::Account {
     let state = &view.state;
     let limit = limit_of_account(state, key);
+    let posted = state.shown_posted(key);
+    let elsewhere = posted.saturating_sub(account.posted);
     let measure = limit.as_ref().map(|limit| limit.measure);
     let former = former_measure(key, account).filter(|_| limit.is_none());
     let text =
@@ -192,9 +193,11 @@ fn to_wire(
         former_measure: former.map(|measure| measure.text().to_owned()).unwrap_or_default(),
         zone: limit.as_ref().map(|limit| limit.zone.to_string()).unwrap_or_default(),
         amount: limit.as_ref().map(|limit| text(limit.amount)),
-        posted: text(account.posted),
+        posted: text(posted),
         outstanding: text(account.outstanding()),
-        available: limit.as_ref().map(|limit| text(account.available(limit.amount))),
+        available: limit
+            .as_ref()
+            .map(|limit| text(account.available(limit.amount.saturating_sub(elsewhere)))),
         overrun: text(account.overrun),
         level: account.level.into(),
         lent: lent.collect(),

@@ -92,8 +92,12 @@ impl Owner<'_> {
     }
 
     fn read_budget(&self, budget: &Budget, counted: &str) -> Option<(pb::OwnLimit, bool)> {
-        let (limit, is_open) =
-            self.read(self.account(LimitId::Budget(budget.id.clone()), counted), &budget.description)?;
+        let key = self.account(LimitId::Budget(budget.id.clone()), counted);
+        // Of several tiers, only the highest is listed.
+        if self.view.state.shown_limit(&key) != key.limit {
+            return None;
+        }
+        let (limit, is_open) = self.read(key, &budget.description)?;
         let subject = if budget.per == Some(Dimension::Principal) { "" } else { counted };
         Some((pb::OwnLimit { subject: subject.to_owned(), ..limit }, is_open))
     }
@@ -206,7 +210,7 @@ impl Owner<'_> {
         let period = self.zones.period(&limit.zone, limit.period, self.view.now)?;
         let key = AccountKey { start: period.start, ..key };
         let account = self.view.state.ledger.accounts.get(&key);
-        let used = account.map_or(0, |account| account.posted);
+        let used = self.view.state.shown_posted(&key);
         let own = pb::OwnLimit {
             limit: key.limit.to_string(),
             description: description.to_owned(),
@@ -220,6 +224,6 @@ impl Owner<'_> {
             left: amount::text(limit.measure, limit.amount.saturating_sub(used).max(0)),
             shared: false,
         };
-        Some((own, account.is_some()))
+        Some((own, account.is_some() || used > 0))
     }
 }

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use crate::ids::PrincipalId;
-use crate::ledger::principal_of;
+use crate::ledger::{AccountKey, LimitId, principal_of};
 use crate::lookup::{self, members_of_tenant};
 use crate::model::{Budget, BudgetScope, Dimension};
 use crate::state::State;
@@ -53,6 +53,33 @@ impl State {
         let lowered = amounts.clone().filter(|(own, usual)| own < usual).map(|(own, _)| own).min();
         let amount = lowered.or_else(|| amounts.map(|(own, _)| own).max()).unwrap_or(budget.amount);
         amount.saturating_add(self.approved_increase(budget, subject, at))
+    }
+
+    /// Returns the name under which people see an account: that of its subject's highest tier, if it is a tier's.
+    pub fn shown_limit(&self, key: &AccountKey) -> LimitId {
+        let tiers = self.personal_budget(key).map(|budget| self.tiers_of(budget, principal_of(&key.subject)));
+        let highest = tiers.into_iter().flatten().max_by_key(|tier| tier.amount);
+        highest.map_or_else(|| key.limit.clone(), |tier| LimitId::Budget(tier.id.clone()))
+    }
+
+    /// Returns what is posted to an account. For a tier in its current period, that is all that the subject has spent,
+    /// which is on the tier that has counted longest.
+    pub fn shown_posted(&self, key: &AccountKey) -> i128 {
+        let own = self.ledger.accounts.get(key);
+        let posted = own.map_or(0, |account| account.posted);
+        let is_current = key.start <= self.log_time && own.is_none_or(|account| self.log_time < account.end);
+        let Some(budget) = self.personal_budget(key).filter(|_| is_current) else { return posted };
+        let mut tiers = self.tiers_of(budget, principal_of(&key.subject));
+        tiers.extend(self.former_tiers(budget, &key.subject));
+        let keys = tiers.into_iter().map(|tier| tier.account(key.subject.clone(), TimestampMs(0)));
+        keys.filter_map(|key| Some(self.ledger.account_at(&key, self.log_time)?.1.posted))
+            .fold(posted, i128::max)
+    }
+
+    fn personal_budget(&self, key: &AccountKey) -> Option<&Budget> {
+        let LimitId::Budget(id) = &key.limit else { return None };
+        let budget = &self.budgets.get(&(key.tenant.clone(), id.clone()))?.value;
+        (budget.per == Some(Dimension::Principal)).then_some(budget)
     }
 
     /// Returns those of `budget` and its tiers whose group includes the principal; none in a tenant without tiers.
