@@ -111,8 +111,12 @@ fn fuzz_parser_openapi_reads_yaml_like_json_and_keeps_calls_below_the_base_url()
         };
         let tools = api.tools();
         assert!(text != seed || tools.len() == 1, "{:?}", api.left_out());
-        if let Ok(value) = serde_json::from_str::<Value>(&text) {
-            let yaml = serde_norway::to_string(&value).unwrap();
+        // This writer does not quote the text `1e999`, which is a number in YAML 1.2.
+        let overflows = |word: &str| word.parse().is_ok_and(f64::is_infinite);
+        if let Ok(value) = serde_json::from_str::<Value>(&text)
+            && let yaml = serde_norway::to_string(&value).unwrap()
+            && !yaml.split_whitespace().any(overflows)
+        {
             assert_eq!(Api::read(yaml.as_bytes()).map(|api| api.tools()).as_ref(), Ok(&tools), "{yaml}");
         }
         requests += tools.iter().cycle().take(4).filter(|tool| check_call(rng, &api, tool)).count();
