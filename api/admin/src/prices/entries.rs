@@ -16,6 +16,7 @@ use only1mcp_proto::admin as pb;
 use pb::price::Subject;
 
 use super::list::{book_of, visible};
+use super::providers::{Providers, check_name};
 use super::unusual::KnownPrices;
 use super::{history, values};
 use crate::call::AdminCall;
@@ -88,10 +89,10 @@ pub(crate) async fn put(
     message: pb::PutPriceRequest,
 ) -> Result<pb::PutPriceResponse, AdminError> {
     let price = from_wire(call, message.price.clone())?;
-    let price = Arc::new(PriceEntry { imported: message.imported, ..price });
+    let view = core.ports.cluster.view();
+    let price = Arc::new(without_list_rates(PriceEntry { imported: message.imported, ..price }, &view.state));
     let given = message.price.as_ref().map(|price| (price.valid_from_ms, price.version)).unwrap_or_default();
     let (tenant, id) = (price.tenant.clone(), price.id.clone());
-    let view = core.ports.cluster.view();
     let valid_from = history::chosen_start(&price, given, &view)?;
     let lost = (!message.imported)
         .then(|| lost_meters(&price, &view.state, valid_from.map_or(view.now, TimestampMs)));
@@ -102,7 +103,11 @@ pub(crate) async fn put(
         (valid_from, price.validity.until),
     );
     warnings.extend(lost.flatten());
+    if !message.imported {
+        warnings.extend(Providers::of(&view.state, &tenant).unknown(&price));
+    }
     let write = core.write(call, &message, tenant, |draft, view| {
+        check_name(&price, &view.state)?;
         if !message.allow_unusual_price
             && let Some(detail) = KnownPrices::new(&view.state).objection(&price, view.now)
         {
@@ -122,6 +127,10 @@ pub(crate) fn in_file(
 ) -> Result<Arc<PriceEntry>, AdminError> {
     let (from_ms, is_marked) = (message.valid_from_ms, message.imported);
     let price = Arc::new(from_wire(call, Some(message))?);
+    // The error must not reveal the providers of another tenant. INVARIANT: P7
+    if price.tenant == call.identity.tenant || call.identity.tenant.is_system() {
+        check_name(&price, &view.state)?;
+    }
     let stored = view.state.prices.get(&(price.tenant.clone(), price.id.clone())).map(|one| &one.value);
     let mut versions = view.state.versions_of::<Arc<PriceEntry>>(&price.tenant, price.id.as_str());
     let was_imported =
@@ -134,11 +143,24 @@ pub(crate) fn in_file(
         Some(old) => was_imported && old.is_imported(),
         None => is_marked,
     };
-    Ok(history::starting_in_file(
-        Arc::new(PriceEntry { imported, ..Arc::unwrap_or_clone(price) }),
-        from_ms,
-        view,
-    ))
+    let price = PriceEntry { imported, ..Arc::unwrap_or_clone(price) };
+    Ok(history::starting_in_file(Arc::new(without_list_rates(price, &view.state)), from_ms, view))
+}
+
+/// Removes the further rates that an edit has only carried over from the import. They follow its own input and output.
+fn without_list_rates(mut price: PriceEntry, state: &State) -> PriceEntry {
+    let is_main = |line: &PriceLine| matches!(line.meter, Meter::UncachedInput | Meter::Output | Meter::Call);
+    if price.imported || !price.lines.iter().any(is_main) {
+        return price;
+    }
+    let versions = state.versions_of::<Arc<PriceEntry>>(&price.tenant, price.id.as_str());
+    for old in versions.map(|one| &one.value).filter(|old| old.is_imported()) {
+        if old.subject == price.subject {
+            price.lines.retain(|line| is_main(line) || !old.lines.contains(line));
+            price.variants.retain(|variant| !old.variants.contains(variant));
+        }
+    }
+    price
 }
 
 /// Says which meters lose their price, because `price` takes the place of another one of the same model.

@@ -8,6 +8,7 @@ use only1mcp_domain::state::{State, Versioned};
 use only1mcp_proto::admin as pb;
 use pb::list_prices_request::Subject;
 
+use super::providers::Providers;
 use super::{discounts, entries, history, refresh};
 use crate::call::AdminCall;
 use crate::core::Core;
@@ -63,6 +64,7 @@ pub(crate) async fn prices(
         }
     };
     let book = book_of(visible(state, &tenant).map(|one| &one.value));
+    let providers = Providers::of(state, &tenant);
     let records = rows.into_iter().map(|record| {
         let price = &record.value;
         let winner = match (&message.subject, &price.subject) {
@@ -74,6 +76,10 @@ pub(crate) async fn prices(
             (None, PriceSubject::Tool(_)) => version_at(state.series_of(price), now),
         };
         let (status, reason) = history::status(price, winner, now, rank);
+        let (status, reason) = match providers.unknown(price) {
+            Some(why) if status == "applies" => ("unused".to_owned(), format!("{reason}, but {why}")),
+            _ => (status, reason),
+        };
         pb::PriceRecord { status, reason, ..entries::to_wire(record) }
     });
     Ok(pb::ListPricesResponse {

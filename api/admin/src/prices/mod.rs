@@ -8,6 +8,7 @@ pub(crate) mod import;
 mod import_plan;
 pub(crate) mod list;
 pub(crate) mod meterings;
+mod providers;
 pub(crate) mod rates;
 pub(crate) mod refresh;
 pub(crate) mod unusual;

@@ -17,6 +17,9 @@ const USD: u128 = MILLION * MILLION;
 /// Units: pico-USD for a million tokens. Source: LiteLLM's map, whose rates range from 0.001 to 9,710 USD.
 const USUAL_FOR_TOKENS: RangeInclusive<u128> = USD / 1_000..=10_000 * USD;
 const USUAL_FOR_CACHE_READS: RangeInclusive<u128> = USD / 10_000..=1_000 * USD;
+/// Nearly all models are within these. They catch a wrong thousand in a typed price that has nothing to be compared with.
+const COMMON_FOR_INPUT: RangeInclusive<u128> = USD / 100..=1_000 * USD;
+const COMMON_FOR_OUTPUT: RangeInclusive<u128> = USD / 50..=10_000 * USD;
 
 /// A rate is far from a known one if either is this many times the other.
 const FAR_FOR_TOKENS: u128 = 10;
@@ -98,7 +101,10 @@ impl<'s> KnownPrices<'s> {
         if known.iter().any(has_it) {
             return None;
         }
+        let is_first = !price.imported && known.iter().all(|one| !one.prices(meter));
         let (usual, far) = match meter {
+            Meter::UncachedInput if is_first && is_base => (COMMON_FOR_INPUT, FAR_FOR_TOKENS),
+            Meter::Output if is_first && is_base => (COMMON_FOR_OUTPUT, FAR_FOR_TOKENS),
             _ if !meter.is_token() => (0..=u128::MAX, FAR_FOR_OTHER_METERS),
             Meter::CacheRead => (USUAL_FOR_CACHE_READS, FAR_FOR_TOKENS),
             _ => (USUAL_FOR_TOKENS, FAR_FOR_TOKENS),
@@ -110,7 +116,7 @@ impl<'s> KnownPrices<'s> {
         let costs = format!("{meter} would cost {} USD for {units}", usd(rate));
         if !usual.contains(&rate) {
             return Some(format!(
-                "{costs}, but models cost from {} to {}",
+                "{costs}, but most models cost from {} to {}",
                 usd(*usual.start()),
                 usd(*usual.end())
             ));

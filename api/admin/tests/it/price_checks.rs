@@ -72,8 +72,14 @@ async fn price_that_no_model_has_needs_confirmation() {
     for (number, (meter, amount, expected)) in [
         ("output", "10000", "stored"),
         ("output", "10000.01", "PRICE_UNUSUAL"),
-        ("uncached_input", "0.001", "stored"),
-        ("uncached_input", "0.00099", "PRICE_UNUSUAL"),
+        ("output", "0.02", "stored"),
+        ("output", "0.019", "PRICE_UNUSUAL"),
+        ("uncached_input", "0.01", "stored"),
+        ("uncached_input", "0.0099", "PRICE_UNUSUAL"),
+        ("uncached_input", "1000", "stored"),
+        ("uncached_input", "1000.01", "PRICE_UNUSUAL"),
+        ("reasoning", "0.001", "stored"),
+        ("reasoning", "0.00099", "PRICE_UNUSUAL"),
         ("cache_read", "1000", "stored"),
         ("cache_read", "1000.01", "PRICE_UNUSUAL"),
         ("cache_read", "0.0001", "stored"),
@@ -163,4 +169,21 @@ async fn past_versions_change_only_on_purpose() {
     assert_eq!((&*put(&world, edited("5"), false).await, &*history(&world)), ("stored", "2 4 5"));
     let correction = pb::Price { version: 0, ..edited("6") };
     assert_eq!((&*put(&world, correction, false).await, &*history(&world)), ("stored", "2 6 5"));
+}
+
+#[tokio::test]
+async fn edit_of_an_imported_price_leaves_its_other_rates_to_follow() {
+    let world = World::new().await;
+    assert!(import(&world, "1e-5", false).await.is_empty());
+    let read = async || {
+        let get = pb::GetPriceRequest { price: "maker/big".into(), ..Default::default() };
+        let answer = world.prices(world.key("acme/admin")).get_price(get).await.unwrap().into_inner();
+        answer.record.unwrap().price.unwrap()
+    };
+    let mut edited = read().await;
+    assert_eq!(edited.lines.len(), 3, "with reasoning");
+    edited.lines[1].price = "0.000005".into();
+    assert_eq!(put(&world, edited, false).await, "stored");
+    let meters: Vec<String> = read().await.lines.into_iter().map(|line| line.meter).collect();
+    assert_eq!(meters, ["uncached_input", "output"]);
 }

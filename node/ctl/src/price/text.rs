@@ -19,7 +19,7 @@ pub(crate) fn meter(text: &str) -> Result<String, String> {
 /// Parses a number of units, such as `1000`, `10k`, `1M` or `2G`.
 pub(crate) fn units(text: &str) -> Result<u64, String> {
     let (digits, factor) = match text.as_bytes().last() {
-        Some(b'k') => (text.strip_suffix('k'), 1_000),
+        Some(b'k' | b'K') => (text.strip_suffix(['k', 'K']), 1_000),
         Some(b'M') => (text.strip_suffix('M'), 1_000_000),
         Some(b'G') => (text.strip_suffix('G'), 1_000_000_000),
         _ => (Some(text), 1_u64),
@@ -95,9 +95,14 @@ mod tests {
 
     #[test]
     fn units_and_lines_are_parsed_and_printed() {
-        for (text, number) in
-            [("0", 0), ("1000", 1_000), ("10k", 10_000), ("1M", 1_000_000), ("2G", 2_000_000_000)]
-        {
+        for (text, number) in [
+            ("0", 0),
+            ("1000", 1_000),
+            ("10k", 10_000),
+            ("1K", 1_000),
+            ("1M", 1_000_000),
+            ("2G", 2_000_000_000),
+        ] {
             assert_eq!(units(text), Ok(number), "{text}");
         }
         for bad in ["", "k", "-1", "+1", "1.5M", "1m", "99999999999G", "1 M"] {

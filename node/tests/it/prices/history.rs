@@ -56,6 +56,15 @@ async fn set_price_outranks_the_imported_one(site: &mut Site) {
     assert_eq!(counts(&site.ctl(&import).await), json!([0, 0, 1, 0]));
     assert_eq!(site.call("bob", MODEL).await, "2");
 
+    let by_id = ["price", "set", "id", "--model", "maker/big", "--line", "output=2/1k", "--tenant", "acme"];
+    let refused = site.cluster.try_ctl(1, &site.cluster.root_key(), &by_id).await;
+    assert!(refused.as_ref().unwrap_err().contains("priced as openai/big"), "{refused:?}");
+    let typo =
+        site.cluster.ctl_text("price set typo --model opnai/big --line output=2/1M --tenant acme").await;
+    assert!(typo.contains("no call gets this price"), "{typo}");
+    assert_eq!(fields(&site.ctl("price list --model opnai/big").await, &["status"]), ["unused"]);
+    site.ctl("price delete typo").await;
+
     let partial = site
         .cluster
         .ctl_text("price set contract --model openai/big --line uncached_input=1/1M --tenant acme")

@@ -98,7 +98,7 @@ pub(super) fn fields(ctx: &Context, names: &[String], models: &[String], rejecti
         @if !models.is_empty() {
             div.fields { (field("input", "Price per million input tokens")) (field("output", "Price per million output tokens")) }
             (field("cached_input", "Price per million cached input tokens").mark_required(false)
-                .hint("Without this price, cached input costs as much as other input."))
+                .hint("Empty: in proportion to the input price, as in the imported price or the provider's price list."))
         }
     }
 }
