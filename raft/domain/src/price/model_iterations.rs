@@ -20,7 +20,7 @@ impl PriceBook {
             return false;
         }
         let prices = Prices::of(self, of, &settled.service.geography);
-        if prices.entries().flat_map(|entry| &entry.variants).all(|variant| variant.input_above == 0) {
+        if prices.thresholds().is_empty() {
             return false;
         }
         let service = settled.service.names();

@@ -10,7 +10,7 @@ use crate::money::Exact;
 use crate::price::book::TenantRecords;
 use crate::price::model_rate::Rate;
 use crate::price::names::split_release;
-use crate::price::published::{Term, is_premium, meter_bound, service_bound};
+use crate::price::published::{LongContext, Term, is_premium, meter_bound, service_bound};
 use crate::price::variant::Selector;
 use crate::price::{
     Meter, ModelPricing, PriceBook, PriceEntry, QuoteError, QuoteRate, ServiceMode, TokenLimits,
@@ -20,24 +20,49 @@ use crate::time::TimestampMs;
 /// The model under which price maps list a provider's fee for containers.
 const CONTAINER_MODEL: &str = "container";
 
+/// The names under which a model's price may be stored.
+#[derive(Clone, Copy)]
+struct Lookup<'a> {
+    provider: &'a str,
+    model: &'a str,
+    /// The name without its release date, if its price covers this release.
+    undated: Option<&'a str>,
+    geography: &'a str,
+    at: TimestampMs,
+}
+
 impl TenantRecords {
     /// Tries the name as it is, and then without its release date. Bedrock has prices of their own for some regions.
-    fn model_in(
-        &self,
-        (provider, model): (&str, &str),
-        geography: &str,
-        at: TimestampMs,
-    ) -> Option<&Arc<PriceEntry>> {
+    fn model_in(&self, lookup: Lookup<'_>) -> Option<&Arc<PriceEntry>> {
+        let Lookup { provider, model, undated, geography, at } = lookup;
         let has_regions = provider.starts_with("bedrock") && !geography.is_empty();
         let regional = has_regions.then(|| self.model(provider, &format!("{geography}/{model}"), at));
         regional
             .flatten()
             .or_else(|| self.model(provider, model, at))
-            .or_else(|| self.model(provider, split_release(model).0, at))
+            .or_else(|| self.model(provider, undated?, at))
     }
 }
 
 impl PriceBook {
+    /// The price of an undated name covers a release, unless their imported prices differ in input or output.
+    fn lookup<'a>(
+        &self,
+        tenant: &TenantId,
+        (provider, model): (&'a str, &'a str),
+        geography: &'a str,
+        at: TimestampMs,
+    ) -> Lookup<'a> {
+        let listed = |name: &str| {
+            let entry = self.first_imported(tenant, |own| own.model(provider, name, at))?;
+            let rank = |meter: Meter| Rate::of(&entry.lines, meter, 0).and_then(|rate| rate.rank());
+            Some((rank(Meter::UncachedInput), rank(Meter::Output)))
+        };
+        let name = split_release(model).0;
+        let covers = name != model && listed(model).zip(listed(name)).is_none_or(|(one, other)| one == other);
+        Lookup { provider, model, undated: covers.then_some(name), geography, at }
+    }
+
     /// Returns the price of a model, or else of its name without the release date.
     pub fn model_price(
         &self,
@@ -46,7 +71,8 @@ impl PriceBook {
         model: &str,
         at: TimestampMs,
     ) -> Option<&Arc<PriceEntry>> {
-        self.own_first(tenant, |own| own.model_in((provider, model), "", at))
+        let lookup = self.lookup(tenant, (provider, model), "", at);
+        self.own_first(tenant, |own| own.model_in(lookup))
     }
 
     /// Returns the price of a provider's model in that provider's region.
@@ -58,7 +84,8 @@ impl PriceBook {
         at: TimestampMs,
     ) -> Option<&Arc<PriceEntry>> {
         let geography = upstream.model_geography().unwrap_or_default();
-        self.own_first(tenant, |own| own.model_in(upstream.priced_as(model), geography, at))
+        let lookup = self.lookup(tenant, upstream.priced_as(model), geography, at);
+        self.own_first(tenant, |own| own.model_in(lookup))
     }
 
     /// Returns the limits that the price of a provider's model states, or else its imported price.
@@ -70,10 +97,9 @@ impl PriceBook {
         at: TimestampMs,
     ) -> TokenLimits {
         let geography = upstream.model_geography().unwrap_or_default();
+        let lookup = self.lookup(tenant, upstream.priced_as(model), geography, at);
         let limit = |of: fn(TokenLimits) -> u64| {
-            let stated = |own: &TenantRecords| {
-                Some(of(own.model_in(upstream.priced_as(model), geography, at)?.token_limits))
-            };
+            let stated = |own: &TenantRecords| Some(of(own.model_in(lookup)?.token_limits));
             self.own_first(tenant, |own| stated(own).filter(|tokens| *tokens > 0)).unwrap_or(0)
         };
         TokenLimits { context: limit(|limits| limits.context), output: limit(|limits| limits.output) }
@@ -87,17 +113,25 @@ pub(super) struct Prices<'a> {
     pub entry: Option<&'a Arc<PriceEntry>>,
     /// May be `entry` itself.
     imported: Option<&'a Arc<PriceEntry>>,
+    /// As published, if neither price can say what long input costs.
+    long_context: Option<LongContext>,
 }
 
 impl<'a> Prices<'a> {
     pub(super) fn of(book: &'a PriceBook, of: &ModelPricing<'a>, geography: &str) -> Self {
-        let find = |own: &'a TenantRecords| own.model_in((of.provider, of.model), geography, of.at);
-        Self {
-            book,
-            of: *of,
-            entry: book.own_first(of.tenant, find),
-            imported: book.first_imported(of.tenant, find),
-        }
+        let lookup = book.lookup(of.tenant, (of.provider, of.model), geography, of.at);
+        let find = |own: &'a TenantRecords| own.model_in(lookup);
+        let (entry, imported) = (book.own_first(of.tenant, find), book.first_imported(of.tenant, find));
+        let is_open = imported.is_none()
+            && entry.is_some_and(|entry| entry.variants.iter().all(|variant| variant.input_above == 0));
+        let long_context = if is_open { of.published_long_context() } else { None };
+        Self { book, of: *of, entry, imported, long_context }
+    }
+
+    /// Returns the numbers of input tokens above which other rates apply.
+    pub(super) fn thresholds(&self) -> Vec<u64> {
+        let stated = self.entries().flat_map(|entry| &entry.variants).map(|variant| variant.input_above);
+        stated.chain(self.long_context.map(|long| long.above)).filter(|above| *above > 0).collect()
     }
 
     pub(super) fn entries(&self) -> impl Iterator<Item = &'a Arc<PriceEntry>> + use<'a> {
@@ -146,6 +180,10 @@ impl<'a> Prices<'a> {
             if let Some((with, without)) = rates(meter).or_else(|| rates(meter.text_meter()?)) {
                 (rate, known) = (rate.times_ratio(&with, &without)?, imported.covered(request));
             }
+        }
+        if let Some(long) = self.long_context.filter(|long| request.input_tokens > long.above) {
+            let factor = long.factor(meter);
+            rate = if long.is_assumed { rate.at_most(factor)? } else { rate.times(factor)? };
         }
         let open = |position: usize| {
             let is_open = [covered, known].iter().all(|part| part.service.get(position) == Some(&""));
@@ -210,7 +248,7 @@ impl<'a> Prices<'a> {
         let mut geographies = names(|mode| mode.geography.as_str(), |_| true);
         geographies
             .extend((self.of.provider == "anthropic" && requested.geography.is_empty()).then_some("us"));
-        let sizes = variants().map(|variant| variant.input_above.saturating_add(1));
+        let sizes = self.thresholds().into_iter().map(|above| above.saturating_add(1));
         let sizes: BTreeSet<u64> = sizes.filter(|size| *size <= input_tokens).chain([1]).collect();
         let mut all = Vec::new();
         for &tier in &tiers {

@@ -1,6 +1,6 @@
 //! What providers publish for all models of a family, for prices that lack it and have no imported counterpart.
 //!
-//! Source: the pricing pages of Anthropic, OpenAI and Vertex AI, as LiteLLM 1.117's price map lists them for each model.
+//! Source: the pricing pages of Anthropic, OpenAI, Vertex AI and xAI, as LiteLLM 1.117's price map lists them for each model.
 
 use crate::money::Exact;
 use crate::price::Meter::{CacheRead, CacheWrite, CacheWrite1h, Container, Search};
@@ -64,18 +64,96 @@ const ROWS: &[Row] = &[
     ),
 ];
 
+/// The surcharge on all tokens of a request that has more input tokens than `above`.
+#[derive(Clone, Copy)]
+pub(super) struct LongContext {
+    pub above: u64,
+    /// In thousandths, like `output`.
+    input: u32,
+    output: u32,
+    /// The model is not listed, so the usual surcharge of its family stands in.
+    pub is_assumed: bool,
+}
+
+impl LongContext {
+    const fn listed(above: u64, input: u32, output: u32) -> Option<Self> {
+        Some(Self { above, input, output, is_assumed: false })
+    }
+
+    const fn assumed(above: u64, input: u32, output: u32) -> Option<Self> {
+        Some(Self { above, input, output, is_assumed: true })
+    }
+
+    pub(super) fn factor(self, meter: Meter) -> Exact {
+        thousandths(if meter.is_input() { self.input } else { self.output })
+    }
+}
+
+const GPT_HOSTS: &str = "openai azure azure_ai bedrock bedrock_converse bedrock_mantle";
+const GEMINI: &str = "gemini vertex_ai";
+const GROK: &str = "xai azure_ai vertex_ai";
+
+/// Providers and models as in [`Row`]. The first row that names a model applies.
+const LONG_CONTEXTS: &[(&str, &str, Option<LongContext>)] = &[
+    (GPT_HOSTS, "gpt-3* gpt-4* gpt-5 gpt-5-* gpt-5.1* gpt-5.2* gpt-5.3* gpt-5.4-mini* gpt-5.4-nano*", None),
+    (GPT_HOSTS, "gpt-audio* gpt-chat* gpt-oss*", None),
+    (
+        GPT_HOSTS,
+        "gpt-5.4* gpt-5.5* gpt-5.6* gpt-6-* gpt-6.1-* gpt-daybreak-* daybreak-*",
+        LongContext::listed(272_000, 2_000, 1_500),
+    ),
+    (GPT_HOSTS, "gpt-*", LongContext::assumed(272_000, 2_000, 1_500)),
+    (CLAUDE, "claude-haiku-5-5*", LongContext::listed(100_000, 5_000, 5_000)),
+    (
+        CLAUDE,
+        "claude-sonnet-4 claude-sonnet-4-0 claude-sonnet-4-5",
+        LongContext::listed(200_000, 2_000, 1_500),
+    ),
+    (CLAUDE, "claude-3* claude-haiku-4* claude-sonnet-4-6* claude-sonnet-5* claude-opus-4*", None),
+    (CLAUDE, "claude-opus-5* claude-fable-5* claude-mythos-5* claude-mythos-preview", None),
+    (CLAUDE, "claude-haiku-*", LongContext::assumed(100_000, 5_000, 5_000)),
+    (CLAUDE, "claude-*", LongContext::assumed(200_000, 2_000, 1_500)),
+    (
+        GEMINI,
+        "gemini-2.5-pro* gemini-2.5-computer-use* gemini-3-pro* gemini-3.1-pro* gemini-pro",
+        LongContext::listed(200_000, 2_000, 1_500),
+    ),
+    (GEMINI, "gemini-2* gemini-3-flash* gemini-3.1-flash* gemini-flash* gemini-embedding*", None),
+    (GEMINI, "gemini-3.5-flash* gemini-3.6-flash* gemini-3.7-flash* gemini-3.8-flash*", None),
+    (GEMINI, "gemini-4-argon* gemini-4-hydrogen* gemini-omni-* gemini-robotics-*", None),
+    (GEMINI, "gemini-*", LongContext::assumed(200_000, 2_000, 1_500)),
+    (
+        GROK,
+        "grok-4.20* grok-4.3* grok-4.5* grok-4.6* grok-4.7* grok-build*",
+        LongContext::listed(200_000, 2_000, 2_000),
+    ),
+    ("xai", "grok-code-fast*", LongContext::listed(200_000, 2_000, 2_000)),
+    ("azure_ai vertex_ai", "grok-3* grok-4 grok-4-* grok-4.1-* grok-code-fast*", None),
+    (GROK, "grok-*", LongContext::assumed(200_000, 2_000, 2_000)),
+    ("vertex_ai", "muse-ember-1.0", LongContext::listed(200_000, 3_000, 3_000)),
+];
+
 impl ModelPricing<'_> {
-    /// Returns what the model's provider publishes.
-    pub(super) fn published(&self, term: Term<'_>) -> Option<Exact> {
-        let name = family_name(self.model);
+    fn is_among(&self, providers: &str, models: &str) -> bool {
+        if providers.split(' ').all(|provider| provider != self.provider) {
+            return false;
+        }
+        let name = family_name(self.model.trim_start_matches("us-gov."));
         let is_named = |pattern: &str| {
             pattern.strip_suffix('*').map_or(name == pattern, |start| name.starts_with(start))
         };
+        models.split(' ').any(is_named)
+    }
+
+    pub(super) fn published_long_context(&self) -> Option<LongContext> {
+        LONG_CONTEXTS.iter().find(|(providers, models, _)| self.is_among(providers, models))?.2
+    }
+
+    /// Returns what the model's provider publishes.
+    pub(super) fn published(&self, term: Term<'_>) -> Option<Exact> {
         ROWS.iter().find_map(|(providers, models, terms)| {
             let (_, number) = terms.iter().find(|(listed, _)| *listed == term)?;
-            let applies = providers.split(' ').any(|provider| provider == self.provider)
-                && models.split(' ').any(is_named);
-            applies.then(|| thousandths(*number))
+            self.is_among(providers, models).then(|| thousandths(*number))
         })
     }
 }

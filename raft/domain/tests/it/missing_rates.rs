@@ -169,6 +169,70 @@ fn record_is_priced_later_by_its_region_iterations_and_tools() {
     assert_eq!(repriced(&[two_lines("maker/m"), by_container, by_request], &cost), "105");
 }
 
+/// Prices a request with 10 output tokens, and checks that its hold is the same. INVARIANT: P1
+fn with_input(entries: &[PriceEntry], name: &str, input: u64) -> String {
+    let (book, (provider, model)) = (book(entries), name.split_once('/').unwrap());
+    let (tenant, used_before) = (&tenant_id("acme"), &Amounts::default().into());
+    let of = ModelPricing { tenant, provider, model, used_before, at: NOW };
+    let bounds = bounds(input, "default//global");
+    let held = book.model_hold(&of, &bounds, true).unwrap();
+    let used = Amounts::default().with(UncachedInput, input).with(Output, 10);
+    let quote = book.model_settlement(&of, &held, &used, &bounds.service, &mode("")).quote;
+    assert_eq!(held.hold().unwrap().to_string(), quote.cost(&used).unwrap().total.to_string(), "{name}");
+    described(&quote)
+}
+
+#[test]
+fn long_context_has_its_published_surcharge() {
+    for (name, input, expected) in [
+        ("openai/gpt-5.4", 272_000, "5441000"),
+        ("openai/gpt-5.4", 272_001, "10881540"),
+        ("azure/eu/gpt-5.5-2026-04-23", 300_000, "12001500"),
+        ("anthropic/claude-haiku-5-5", 100_001, "10005100"),
+        ("bedrock/us.anthropic.claude-sonnet-4-5-20250929-v1:0", 200_001, "8001540"),
+        ("bedrock/us-gov.anthropic.claude-haiku-5-5", 100_001, "10005100"),
+        ("vertex_ai/gemini-2.5-pro", 200_001, "8001540"),
+        ("gemini/gemini-pro-latest", 200_001, "8001540"),
+        ("xai/grok-4.6", 200_001, "8002040"),
+        ("openai/gpt-99", 300_000, "12001500 uncached_input output"),
+        ("openai/gpt-4.1", 300_000, "6001000"),
+        ("openai/gpt-5.4-mini", 300_000, "6001000"),
+        ("anthropic/claude-opus-4-6", 300_000, "6001000"),
+        ("gemini/gemini-2.5-flash", 300_000, "6001000"),
+        ("maker/gpt-5.4", 300_000, "6001000"),
+    ] {
+        assert_eq!(with_input(&[two_lines(name)], name, input), expected, "{name} {input}");
+    }
+    let name = "openai/gpt-5.4";
+    let flat = imported(name, &[(UncachedInput, 30), (Output, 200)], Vec::new());
+    assert_eq!(with_input(&[two_lines(name), flat], name, 300_000), "6001000");
+    let own = PriceEntry { variants: vec![variant(1_000, "", &[(UncachedInput, 30)])], ..two_lines(name) };
+    assert_eq!(with_input(&[own], name, 300_000), "9001000");
+
+    let cached = recorded(name, "", &[(CacheRead, 300_000)], RequestParts::default());
+    assert_eq!(repriced(&[two_lines(name)], &cached), "1200000");
+    let iterations = [200_000, 300_000].map(|units| Amounts::default().with(UncachedInput, units)).to_vec();
+    let parts = RequestParts { iterations, ..RequestParts::default() };
+    let twice = recorded(name, "", &[(UncachedInput, 500_000)], parts);
+    assert_eq!(repriced(&[two_lines(name)], &twice), "16000000");
+}
+
+#[test]
+fn undated_price_covers_only_releases_that_are_listed_at_the_same_rates() {
+    let (dear, same) = ("openai/gpt-4o-2024-05-13", "openai/gpt-4o-2024-08-06");
+    let mut entries = vec![
+        two_lines("openai/gpt-4o"),
+        imported("openai/gpt-4o", &[(UncachedInput, 25), (Output, 100)], Vec::new()),
+        imported(same, &[(UncachedInput, 25), (Output, 100)], Vec::new()),
+        imported(dear, &[(UncachedInput, 50), (Output, 150)], Vec::new()),
+    ];
+    for (name, expected) in [(dear, "1550"), (same, "1020"), ("openai/gpt-4o-2024-11-20", "1020")] {
+        assert_eq!(with_input(&entries, name, 1), expected, "{name}");
+    }
+    entries.push(set(dear, &[(UncachedInput, 40), (Output, 120)]));
+    assert_eq!(with_input(&entries, dear, 1), "1240");
+}
+
 #[test]
 fn media_meters_need_level_37() {
     let variants = vec![variant(1, "", &[(AudioInput, 1)])];
