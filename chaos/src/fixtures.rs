@@ -216,6 +216,7 @@ pub fn budget(tenant: &TenantId, id: &str, amount: i128, period: PeriodKind) -> 
         created_at: AT,
         created_by: "sim".to_owned(),
         earlier: None,
+        is_tier: false,
     })
 }
 

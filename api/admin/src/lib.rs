@@ -85,6 +85,7 @@ pub use backup::{BackupImage, BackupPort, ChunkRead, backup_schedule};
 pub use budgets::earlier::count_earlier_usage;
 pub use controls::job::check_controls;
 pub use costs::derived::{maintain_cost_columns, maintain_cost_totals};
+pub use costs::upkeep::keep_costs_current;
 pub use json_transport::openapi_document;
 pub use public::public_routes;
 pub use routes::routes;

@@ -12,6 +12,7 @@ use only1mcp_proto::admin as pb;
 use tokio::time::timeout_at;
 
 use crate::authority::RequiredAuthority;
+use crate::budgets::earlier::wait_until_counted;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::{self, AdminError};
@@ -268,6 +269,9 @@ impl Core {
         let wait = if !draft.wait {
             Wait::NotAsked
         } else if self.ports.cluster.wait_until_applied_by_all(log_index, call.deadline).await {
+            if let Some(counted) = wait_until_counted(&self.ports, log_index, call.deadline).await {
+                self.ports.cluster.wait_until_applied_by_all(counted, call.deadline).await;
+            }
             Wait::Everywhere
         } else {
             Wait::Incomplete

@@ -114,6 +114,7 @@ pub fn budgets(tenant: &TenantId, now: TimestampMs) -> Result<[Command; 2]> {
             created_at: now,
             created_by: "system/root".to_owned(),
             earlier: None,
+            is_tier: false,
         }))
     };
     Ok([

@@ -1,5 +1,6 @@
 //! P1: after every entry, an account's posted and outstanding amounts stay within the limit at the time of the last
-//! lending, plus overruns. Nothing is lent above the current limit, even if that was lowered.
+//! lending, plus overruns, which include what late counting posts beyond it. Nothing is lent above the current limit,
+//! even if that was lowered or passed by late counting.
 //!
 //! Source: `raft/enforcer/OVERVIEW.md`, "Allowances": the bound on `posted + sum(outstanding)`, and "After a limit is
 //! decreased, nothing is lent until the total is below it".
@@ -37,6 +38,13 @@ mod tests {
         assert!(step(&tick(), 14, &before, &account(20, 4, 10), check).is_ok());
         assert!(step(&tick(), 20, &before, &account(20, 4, 16), check).is_ok());
         assert!(step(&tick(), 14, &before, &account(20, 4, 11), check).is_err());
+    }
+
+    #[test]
+    fn late_counting_may_pass_the_limit_but_nothing_is_lent_after_it() {
+        let counted = |overrun, lent| only1mcp_domain::ledger::Account { overrun, ..account(20, 25, lent) };
+        assert!(step(&tick(), 20, &account(20, 4, 10), &counted(15, 10), check).is_ok());
+        assert!(step(&tick(), 20, &counted(15, 0), &counted(15, 1), check).is_err());
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! P1, checked on the chain alone: in no period was more charged to an account than the highest limit ever set for it,
-//! plus the overruns in the chain. What restarted nodes could not account for counts as charged.
+//! plus the overruns in the chain. What restarted nodes could not account for counts as charged. What is counted
+//! late, P1's exception, does not: `lending.rs` checks that nothing is lent after it.
 //!
 //! Source: DESIGN, "The promises", P1.
 

@@ -482,6 +482,7 @@ impl Joined {
         self.tasks.restarting("cost_columns", ports.clone(), only1mcp_admin::maintain_cost_columns);
         self.tasks.restarting("audit_columns", ports.clone(), only1mcp_admin::maintain_audit_columns);
         self.tasks.restarting("earlier_usage", ports.clone(), only1mcp_admin::count_earlier_usage);
+        self.tasks.restarting("cost_upkeep", ports.clone(), only1mcp_admin::keep_costs_current);
         self.tasks.restarting("call_summaries", ports.clone(), only1mcp_admin::maintain_call_summaries);
         self.tasks.restarting("check_controls", ports.clone(), only1mcp_admin::check_controls);
         self.tasks.restarting("check_leases", (leases, ports.clone()), super::ports::leases::run);

@@ -26,6 +26,7 @@ mod backup_schedule;
 mod backup_tamper;
 mod bad_input;
 mod budget_crowds;
+mod budget_defaults;
 mod budget_leaks;
 mod budget_overrun;
 mod budget_recall;

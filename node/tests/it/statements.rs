@@ -83,7 +83,7 @@ async fn extended_statement_is_the_same_everywhere_and_outlives_its_records() {
     let reconcile =
         ["cost", "reconcile", &bill, "--provider", "demo", "--period", &month, "--tenant", "acme"];
     for (amount, matches) in [("5,00", true), ("7,00", false)] {
-        std::fs::write(&bill, format!("Item;Amount\r\necho;{amount}\r\n")).unwrap();
+        std::fs::write(&bill, format!("Item;Amount (USD)\r\necho;{amount}\r\n")).unwrap();
         assert_eq!(cluster.try_ctl(1, &cluster.root_key(), &reconcile).await.is_ok(), matches);
     }
 

@@ -13,6 +13,7 @@ const NOT_SERVING: &str = "
 /// The direct spawns in each file, and why they need no `Tasks`.
 const DIRECT_SPAWNS: &str = "
     api/admin/src/budgets/earlier.rs 1 one count, repeated by a supervised task
+    api/admin/src/costs/upkeep.rs 1 one turn of a tenant, repeated by a supervised task
     api/admin/src/health.rs 1 one request or stream
     api/admin/src/long_read.rs 1 one request or stream
     api/admin/src/principals/mail.rs 1 one request or stream

@@ -36,6 +36,7 @@ impl Gen {
             created_at: self.time(),
             created_by: self.text(),
             earlier: None,
+            is_tier: false,
         }
     }
 

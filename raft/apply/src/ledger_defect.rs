@@ -197,6 +197,7 @@ mod tests {
             created_at: TimestampMs(0),
             created_by: "test".to_owned(),
             earlier: None,
+            is_tier: false,
         };
         let id = (budget.tenant.clone(), budget.id.clone());
         state.budgets.insert(id, Versioned { revision: 1, value: budget });

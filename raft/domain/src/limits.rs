@@ -182,6 +182,8 @@ pub const TAG_VALUE_BYTES_MAX: usize = 128;
 pub const TAGS_MAX: usize = 8;
 /// Tags of one cost record, from all sources.
 pub const COST_TAGS_MAX: usize = 4 * TAGS_MAX;
+/// The groups of one cost record, in bytes: a thousand ids of usual length. Further ones are marked as not recorded.
+pub const COST_GROUPS_BYTES_MAX: usize = 20 << 10;
 /// Arguments and environment entries of a stdio upstream.
 pub const UPSTREAM_ARGS_MAX: usize = 64;
 /// Voters and learners of a cluster, in all.

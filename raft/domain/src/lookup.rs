@@ -72,8 +72,12 @@ pub struct Lookup {
     pub(crate) rated: OrdSet<(TenantId, RuleId)>,
     /// Budgets by [`crate::model::BudgetScope::index_key`].
     pub(crate) budgets_by_scope: OrdSet<(TenantId, String, BudgetId)>,
-    /// Budgets that count earlier usage, all under the empty text.
-    pub budgets_with_earlier: OrdSet<(TenantId, String, BudgetId)>,
+    /// Budgets for each member of a group, all under the empty text. Without one, a tenant has no tiers.
+    pub(crate) group_tiers: OrdSet<(TenantId, String, BudgetId)>,
+    /// Granted increases of budgets, by their subject.
+    pub(crate) increases_by_subject: OrdSet<(TenantId, String, RecordId)>,
+    /// Budgets that count earlier usage, by their creation. No member has `None`, which is the lower bound in searches.
+    pub(crate) budgets_with_earlier: OrdSet<(TenantId, TimestampMs, Option<BudgetId>)>,
     /// Those of them whose opening balances remain to be posted.
     pub(crate) counting_budgets: OrdSet<(TenantId, BudgetId)>,
     /// Hard budgets by the cost center of their scope. Those with an account for each have the empty name.

@@ -112,6 +112,7 @@ fn first_state() -> State {
             created_at: START,
             created_by: "bench".to_owned(),
             earlier: None,
+            is_tier: false,
         };
         state.budgets.insert((tenant(), budget_id(number)), Versioned { revision: 1, value });
     }

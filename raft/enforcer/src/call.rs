@@ -82,7 +82,9 @@ impl From<Shortage> for NotAdmitted {
 impl From<QuoteError> for NotAdmitted {
     fn from(fault: QuoteError) -> Self {
         let reason = match fault {
-            QuoteError::NoPrice { .. } | QuoteError::NoRate { .. } | QuoteError::AmbiguousMetering => Reason::NoPrice,
+            QuoteError::NoPrice { .. } | QuoteError::NoRate { .. } | QuoteError::AmbiguousMetering => {
+                Reason::NoPrice
+            }
             QuoteError::NoBound { .. } => Reason::NoBound,
         };
         Self { detail: Some(fault.to_string()), ..reason.into() }

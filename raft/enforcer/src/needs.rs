@@ -257,15 +257,21 @@ impl Terms<'_> {
 
     pub(crate) fn owner(&self, call: &CallToAdmit<'_>, groups: &[String]) -> CostOwner {
         let RouteKey { key, caller_tenant: tenant, principal, project, tenant: payer, .. } = call.route.key();
-        CostOwner::of(self.state, payer, Spender { tenant, principal, project, key, groups }, || {
-            // Attributes are encrypted only in a tenant with its own key.
-            if self.state.tenants.get(tenant)?.value.key.is_some()
-                && let Some(decrypted) = self.personal.attributes(self.state, tenant, principal)
-            {
-                return Some(decrypted);
-            }
-            Some(self.state.principals.get(&(tenant.clone(), principal.clone()))?.value.attributes.clone())
-        })
+        let owner =
+            CostOwner::of(self.state, payer, Spender { tenant, principal, project, key, groups }, || {
+                // Attributes are encrypted only in a tenant with its own key.
+                if self.state.tenants.get(tenant)?.value.key.is_some()
+                    && let Some(decrypted) = self.personal.attributes(self.state, tenant, principal)
+                {
+                    return Some(decrypted);
+                }
+                Some(
+                    self.state.principals.get(&(tenant.clone(), principal.clone()))?.value.attributes.clone(),
+                )
+            });
+        let find = || self.state.groups_to_record(payer, tenant, principal);
+        let cached = self.has_current_route(call).then(|| call.route.recorded_groups.get_or_init(find));
+        CostOwner { groups: cached.map_or_else(find, Clone::clone), ..owner }
     }
 
     /// Returns the permit that one more MCP session of the tenant needs; nothing if sessions are not limited.
@@ -287,7 +293,12 @@ impl Terms<'_> {
             return Ok((open.clone(), found.end));
         }
         let period = self.zones.period(&limit.zone, limit.period, self.now).ok_or(Reason::BrokenRule)?;
-        Ok((AccountKey { start: period.start, ..account.clone() }, period.end))
+        // After a change of zone, the last account reaches into this period, and accounts must not overlap.
+        let last = self.state.ledger.accounts.get_prev(&AccountKey { start: self.now, ..account.clone() });
+        let start = last
+            .filter(|(key, _)| key.is_sibling(account))
+            .map_or(period.start, |(_, last)| last.end.max(period.start));
+        Ok((AccountKey { start, ..account.clone() }, period.end))
     }
 }
 

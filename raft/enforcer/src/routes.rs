@@ -10,6 +10,7 @@ use foldhash::quality::RandomState;
 use only1mcp_cluster::CallerInfo;
 use only1mcp_domain::cost::CostOwner;
 use only1mcp_domain::decide::{ResolvedRequest, RolePath, upstream_in};
+use only1mcp_domain::groups::CallGroups;
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, ProjectId, TenantId, UpstreamId};
 use only1mcp_domain::ledger::{TouchedLimit, limit_of_account};
 use only1mcp_domain::model::Upstream;
@@ -62,6 +63,8 @@ pub struct CompiledRoute {
     pub upstream: OpenedUpstream,
     /// The caller's groups, once a call was allowed.
     pub(crate) groups: OnceLock<Vec<String>>,
+    /// Those for its cost records, likewise.
+    pub(crate) recorded_groups: OnceLock<Option<CallGroups>>,
     /// The accounts, once a call was allowed.
     pub(crate) accounts: OnceLock<Accounts>,
 }
@@ -83,9 +86,9 @@ impl Accounts {
         *self.path == *path && self.owner == *owner
     }
 
-    /// Whether no override has changed an amount. One expires without a change of the records.
+    /// Whether no override or increase has changed an amount. They expire without a change of the records.
     pub(crate) fn have_amounts_of(&self, state: &State) -> bool {
-        state.plain.budget_overrides.is_empty()
+        !state.has_expiring_amounts()
             || self.limits.iter().all(|one| {
                 limit_of_account(state, &one.account).is_some_and(|now| now.amount == one.limit.amount)
             })
@@ -151,6 +154,7 @@ impl Routes {
             && records.budgets.ptr_eq(&state.budgets)
             && records.upstreams.ptr_eq(&state.upstreams)
             && records.plain.budget_overrides.ptr_eq(&state.plain.budget_overrides)
+            && records.has_expiring_amounts() == state.has_expiring_amounts()
             && records.has_same_groups(state)
             && PriceBook::is_current(records, state)
     }
@@ -183,6 +187,7 @@ impl View {
             is_declared,
             upstream: known.upstreams.entry((tenant.clone(), upstream.clone())).or_default().clone(),
             groups: OnceLock::new(),
+            recorded_groups: OnceLock::new(),
             accounts: OnceLock::new(),
         });
         known.routes.insert(hash, route.clone());

@@ -173,19 +173,7 @@ impl Complete for Budget {
                 new.clone_from(old);
             }
         }
-        // Checked here, because `apply` has no time zone tables.
-        let (zones, now) = (&context.core.ports.zones, context.view.now);
-        let unknown =
-            || AdminError::invalid("budget.zone", format!("{:?} is not a known time zone", self.zone));
-        if !self.zone.is_empty() && zones.local(&self.zone, now).is_none() {
-            return Err(unknown());
-        }
-        if self.earlier.is_some() {
-            let period = zones.period(&self.zone, self.period, now).ok_or_else(unknown)?;
-            let requested = only1mcp_domain::ledger::EarlierUsage::requested(period);
-            self.earlier = stored.and_then(|old| old.earlier).or(Some(requested));
-        }
-        Ok(())
+        crate::budgets::definitions::complete(self, stored, context.view, &*context.core.ports.zones)
     }
 }
 

@@ -205,7 +205,8 @@ async fn model_request_is_repriced_at_its_variant() {
         ..crate::samples::price("acme", "varied")
     };
     let put = pb::PutPriceRequest { price: Some(price), allow_unusual_price: true, ..Default::default() };
-    for (tier, at_hold, usd) in [("priority", false, 0), ("default", false, 0), ("", true, 0), ("", true, 1)] {
+    for (tier, at_hold, usd) in [("priority", false, 0), ("default", false, 0), ("", true, 0), ("", true, 1)]
+    {
         let mut call = call("ann", usd, &[]);
         let cost = call.cost.as_mut().unwrap();
         (cost.kind, cost.metering, cost.at_hold) = (ItemKind::Model, None, at_hold);

@@ -145,7 +145,11 @@ impl Books {
         };
         self.0
             .prices(self.key())
-            .put_price(pb::PutPriceRequest { price: Some(price), ..Default::default() })
+            .put_price(pb::PutPriceRequest {
+                price: Some(price),
+                allow_unusual_price: true,
+                ..Default::default()
+            })
             .await
             .unwrap();
     }

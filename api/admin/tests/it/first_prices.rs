@@ -221,7 +221,7 @@ async fn chosen_start_is_respected_and_repricing_counts_too() {
 async fn first_price_counts_on_the_day_of_its_call_unless_that_month_is_closed() {
     let books = books_at_level_37().await;
     let (november, january, end) = (DECEMBER - 30 * DAY_MS, DECEMBER + 31 * DAY_MS, NOW_MS + DAY_MS);
-    for ms in [november, DECEMBER, january, NOW_MS - DAY_MS] {
+    for ms in [november, DECEMBER, january + DAY_MS, NOW_MS - DAY_MS] {
         books.unpriced_call_at(ms);
     }
     let closed = close(&books.0, "2026-11").await.unwrap();

@@ -278,7 +278,7 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Prices/DeletePrice" => pb::DeletePriceRequest { tenant: t(), price: "p1".into(), ..Default::default() },
         "Prices/ImportPrices" => pb::ImportPricesRequest {
             tenant: t(),
-            source: Some(pb::import_prices_request::Source::Map(r#"{"big": {"litellm_provider": "maker", "output_cost_per_token": 1}}"#.into())),
+            source: Some(pb::import_prices_request::Source::Map(r#"{"big": {"litellm_provider": "maker", "output_cost_per_token": 1e-5}}"#.into())),
             ..Default::default()
         },
         "Prices/PutMetering" => pb::PutMeteringRequest { metering: Some(metering(&tenant, "p1")), ..Default::default() },

@@ -271,7 +271,7 @@ async fn plan_for_model(world: &World, change: Change) {
 #[tokio::test]
 async fn a_model_gets_access_approval_and_prices_as_a_tool_does() {
     let world = world(GROUPS).await;
-    let lines = "[{meter: output, price: 2}, {meter: reasoning, price: 2}]";
+    let lines = "[{meter: output, price: 0.000002}, {meter: reasoning, price: 0.000002}]";
     let price = format!(
         "{{id: p, model: {{provider: openai, model: large}}, valid_from: 2001-01-01, lines: {lines}}}"
     );

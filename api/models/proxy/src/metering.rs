@@ -83,7 +83,12 @@ fn without_input(usage: &TokenUsage) -> Amounts {
 
 impl Attempt<'_> {
     pub(crate) fn reported(&self, usage: &TokenUsage) -> ReportedUsage {
-        if let Some(tier) = usage.tier.service_tier.as_ref().filter(|_| !self.names_tier && is_premium(&service(&usage.tier).tier)) {
+        if let Some(tier) = usage
+            .tier
+            .service_tier
+            .as_ref()
+            .filter(|_| !self.names_tier && is_premium(&service(&usage.tier).tier))
+        {
             self.circuit.default_tier.get_or_init(|| tier.clone());
         }
         let mut reported = reported(usage);

@@ -23,10 +23,12 @@ const PREVIOUS_RELEASE: &str = "0.36";
 /// The previous release sends this in place of [`LEVEL_HEADER`]. Those before it send neither.
 const PREVIOUS_HEADER: &str = "x-schema-digest";
 /// The fields of requests that the previous release lacks, and that it must not ignore. A test finds any that is missing.
-const NEW_FIELDS: [&str; 10] = [
+const NEW_FIELDS: [&str; 12] = [
+    "AskForAccessRequest.increase",
     "GroupEdit.create",
     "GroupEdit.rename",
     "GroupEdit.without_provider",
+    "ImportPricesRequest.refresh",
     "LoginPolicy.device_login_disabled",
     "PlainRecord.group",
     "PlainRecord.lease",

@@ -42,6 +42,7 @@ pub fn records(
             created_at: start,
             created_by: CREATOR.to_owned(),
             earlier: None,
+            is_tier: false,
         }))
     };
     let cost_center =

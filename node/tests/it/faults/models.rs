@@ -88,7 +88,7 @@ async fn set_up(world: &World, provider: Arc<Provider>) -> String {
     let key = world.developer(TENANT, "agent").await;
     world.ctl(1, &["tenant", "update", TENANT, "--quota", "max_concurrent_requests=unlimited"]).await;
     for command in [
-        "price set m --model p/m --line uncached_input=1000000/1M --line output=1000000/1M",
+        "price set m --model p/m --line uncached_input=1000000/1M --line output=1000000/1M --allow-unusual-price",
         &format!("model provider add p --preset vllm --url {url} --model m,price=p/m --no-test"),
         "role put models --permission ModelUse(*)",
         "grant create --principal agent --role models",

@@ -261,6 +261,7 @@ async fn add_spending(world: &mut World) {
         created_at: TimestampMs(START_MS),
         created_by: "test".to_owned(),
         earlier: None,
+        is_tier: false,
     };
     let limit = LimitId::Budget(budget.id.clone());
     let account = AccountKey { tenant: acme.clone(), limit, subject: "".into(), start: TimestampMs(0) };

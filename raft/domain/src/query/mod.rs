@@ -1,6 +1,6 @@
 //! Read-only questions about the state, which both `apply` and the layers above ask. Most are methods of `State`.
 
-mod addresses;
+pub mod addresses;
 pub mod administrators;
 pub mod approvals;
 pub mod clock;

@@ -30,6 +30,7 @@ pub fn budget(id: &str, amount: i128) -> Budget {
         created_at: TimestampMs(START_MS),
         created_by: "root".to_owned(),
         earlier: None,
+        is_tier: false,
     }
 }
 

@@ -49,6 +49,7 @@ pub(crate) fn approximate_bytes(record: &Record) -> usize {
                     + a.owner.as_ref().map_or(0, |owner| {
                         owner.cost_center.len()
                             + owner.team.len()
+                            + only1mcp_domain::groups::CallGroups::text(owner.groups.as_ref()).len()
                             + (2 + owner.runs.len()) * limits::NAME_BYTES_MAX
                             + 24
                     })

@@ -553,6 +553,7 @@ pub fn budget(state: &mut State, id: &str, measure: Measure, amount: i128, hard:
         created_at: NOW,
         created_by: "test".to_owned(),
         earlier: None,
+        is_tier: false,
     };
     state.budgets.insert((acme(), budget_id), versioned(budget));
     // Calls find budgets through the lookups, which are built from rows.

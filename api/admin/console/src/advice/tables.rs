@@ -18,7 +18,6 @@ pub(super) const PHRASES: &[(&str, &str)] = &[
     ("`upstream show`", "its page"),
     ("give --client-id", "enter the [OAuth client ID|#oauth.client_id]"),
     ("set --omit-resource", "select [Omit resource|#oauth.omit_resource]"),
-    ("(--count-earlier)", "([Count earlier|#count_earlier])"),
     ("pass --address https://HOST", "enter the [address|#address]"),
     ("name another with --tenant", "switch to another tenant"),
     (": use --at for a future time", ""),

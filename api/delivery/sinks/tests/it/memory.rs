@@ -437,6 +437,7 @@ pub fn budget(tenant: TenantId) -> Budget {
         created_at: TimestampMs(NOW_MS),
         created_by: "root".to_owned(),
         earlier: None,
+        is_tier: false,
     }
 }
 

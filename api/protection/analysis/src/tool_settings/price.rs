@@ -157,6 +157,9 @@ fn successor(
 ) -> Result<PriceEntry, SettingsError> {
     let (mut lines, mut free) =
         present.map(|entry| (entry.lines.clone(), entry.free.clone())).unwrap_or_default();
+    // The further rates of an imported price follow the new ones, unless they are copied.
+    let present = present.filter(|entry| !entry.is_imported());
+    lines.retain(|line| present.is_some() || line.meter == Meter::Call);
     // An import repeats the rate of output for reasoning, which follows it without a line of its own.
     let output: Vec<_> = lines.iter().filter(|line| line.meter == Meter::Output).cloned().collect();
     lines.retain(|line| {

@@ -163,6 +163,7 @@ impl Review {
             }
         }
         found.texts.extend(edits.iter().filter_map(|edit| self.duplicate_budget(edit)));
+        found.texts.extend(edits.iter().filter_map(|edit| self.idle_tier(edit)));
         found.texts.extend(edits.iter().flat_map(|edit| self.uncounted(edit)));
         found.texts.extend(edits.iter().filter_map(|edit| self.overridden_price(tenant, edit)));
         found.texts.extend(edits.iter().filter_map(|edit| self.missing_second_factor(tenant, edit)));

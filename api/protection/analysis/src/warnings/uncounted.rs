@@ -25,7 +25,7 @@ impl Review {
                 Vec::new()
             }
             (None, Some(AnyRecord::Budget(budget))) => vec![
-                project_gap(budget),
+                project_gap(&self.after, budget),
                 budget.group_pattern().and_then(|pattern| self.group_gap(&budget.tenant, pattern)),
                 self.crowded_groups(budget),
                 self.principal_gap(budget),
@@ -252,7 +252,7 @@ fn owner_fields(per: Dimension) -> Option<(&'static str, Fields)> {
     }
 }
 
-fn project_gap(budget: &Budget) -> Option<String> {
+fn project_gap(state: &only1mcp_domain::State, budget: &Budget) -> Option<String> {
     let gap = if budget.scope.project.is_some() {
         "only calls that name the project in the header X-Only1MCP-Project count"
     } else if budget.per == Some(Dimension::Project) {
@@ -260,5 +260,12 @@ fn project_gap(budget: &Budget) -> Option<String> {
     } else {
         return None;
     };
-    Some(format!("{gap}. To count people's calls whatever their client sends, use a group or a team"))
+    let all = state.principals_of(&budget.tenant).map(|one| &one.projects);
+    let is_member = |projects: &&Vec<_>| {
+        budget.scope.project.as_ref().map_or(!projects.is_empty(), |id| projects.contains(id))
+    };
+    let most = all.filter(is_member).map(Vec::len).max();
+    (most != Some(1)).then(|| {
+        format!("{gap}, unless the caller has just one project. To count all calls, use a group or a team")
+    })
 }

@@ -4,7 +4,7 @@ import { listen, reply } from '../mcp/kit.mjs';
 const id = 'example';
 const tools = 'demo__*';
 const url = await listen((_, response) => reply(response, 200, {}));
-const lines = [{ meter: 'output', price: '1' }];
+const lines = [{ meter: 'output', price: '0.00001' }];
 const model = { provider: 'example', model: 'large' };
 const later = Date.now() + 86_400_000;
 const transport = { http: { url } };

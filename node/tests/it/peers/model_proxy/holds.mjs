@@ -9,7 +9,7 @@ const large = (id, more) => {
 };
 const limit = (amount) => put({ budgets: [{ id: 'day', amount, period: 'day', measure: 'cost' }] });
 await put({ upstreams: [large('a'), large('b', { default_output_tokens: 2_000, refused_fields: ['options.turbo'] })] });
-await own('price set m --model p/m --line uncached_input=1/1M --line cache_read=0.1/1M --line output=10/1M');
+await own('price set m --model p/m --line uncached_input=1/1M --line cache_read=0.1/1M --line cache_write=1/1M --line output=10/1M');
 await ok(chat({ multi_agent: { enabled: true } }));
 
 const sentLimit = ({ body } = seen.at(-1)) => body.max_tokens ?? body.max_completion_tokens ?? body.max_output_tokens;

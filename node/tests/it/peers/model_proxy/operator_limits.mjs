@@ -19,7 +19,7 @@ assert.equal((await own('cost report --period today')).total.cost_usd, '0');
 assert.deepEqual(await left(), spent);
 await refused(small(), 429, 'budget_exceeded');
 
-for (const line of ['price set m --model p/m --line uncached_input=0.1/1M --line output=0.1/1M', 'price delete m', 'model provider sync a --no-test --model m=real:1,price=p/free']) {
+for (const line of ['price set m --model p/m --line uncached_input=0.5/1M --line output=5/1M', 'price delete m', 'model provider sync a --no-test --model m=real:1,price=p/free']) {
   await assert.rejects(finance(line), /CostBudgetSet of an operator/, line);
 }
 await own('price set m --model p/m --line uncached_input=2/1M --line output=10/1M');

@@ -207,6 +207,7 @@ fn budget(account: usize, amount: i128) -> Versioned<Budget> {
         created_at: START,
         created_by: "test".to_owned(),
         earlier: None,
+        is_tier: false,
     };
     Versioned { revision: 1, value }
 }

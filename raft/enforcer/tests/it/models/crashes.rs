@@ -84,7 +84,8 @@ async fn call_without_a_checkpoint_has_just_begun_unless_the_last_release_may_ha
         (limits::RELEASE_36, 1_000, 4_500, CostBasis::Hold),
     ] {
         let mut world =
-            world(25_000_000, |state| state.cluster.as_mut().unwrap().settings.value.feature_level = level).await;
+            world(25_000_000, |state| state.cluster.as_mut().unwrap().settings.value.feature_level = level)
+                .await;
         let call = admitted(&world, request(bytes, 100)).await;
         call.sealed().await.unwrap();
         world.crash().await;
