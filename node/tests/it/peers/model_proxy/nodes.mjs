@@ -37,7 +37,7 @@ await ctl(`tenant update globex --dedicated-cluster ${url} --wait`);
 await ok(send('/t/globex/v1/messages', { large }));
 assert.deepEqual([seen.at(-1).url, seen.at(-1).body.large.length], ['/t/globex/v1/messages', large.length]);
 
-await put({ budgets: [{ id: 'day', amount: 25, period: 'day', measure: 'cost' }] });
+await put({ budgets: [{ id: 'all', amount: 25, period: 'total', measure: 'cost' }] });
 const running = await open({}, { node: 2 });
 process.kill(dev.nodes[1].pid, 'SIGTERM');
 await until(async () => !(await fetch(at(2, '/health/ready'))).ok);
@@ -45,6 +45,6 @@ await until(async () => receipt(await ok(chat({}, { node: 2 }))).node !== 2);
 running.server.end(END);
 assert.equal(await running.rest(), DONE);
 // It returns what it has not spent.
-await until(async () => (await own('budget show day'))[0].lent.every(({ node }) => node !== 2));
-assert.equal((await own('budget show day'))[0].posted, '0.0006');
+await until(async () => (await own('budget show all'))[0].lent.every(({ node }) => node !== 2));
+assert.equal((await own('budget show all'))[0].posted, '0.0006');
 process.exit();

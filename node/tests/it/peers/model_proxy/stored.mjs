@@ -30,7 +30,7 @@ for (const [stream, answer] of [[true, (server) => begin(server).end(data({ type
   const { micros, estimated } = await costOf(await ok(respond({ stream, previous_response_id: large[0] })));
   assert(estimated && micros > 9_010 && micros < 9_100, `9,010 stored tokens cost ${micros}`);
 }
-await put({ budgets: [{ id: 'all', amount: 0.005, period: 'month', measure: 'cost' }] });
+await put({ budgets: [{ id: 'all', amount: 0.005, period: 'total', measure: 'cost' }] });
 for (const id of small) await whole(10, { previous_response_id: id });
 for (const id of large) await refused(respond({ previous_response_id: id }), 429, 'budget_exceeded');
 let last = small[1];
