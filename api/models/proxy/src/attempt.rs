@@ -22,7 +22,7 @@ use crate::health::generates_silently;
 use crate::item_ids::AnswerTags;
 use crate::metering::demand;
 use crate::outgoing::raise_zero_limit;
-use crate::prompt_sizes::Prompt;
+use crate::prompt_sizes::{Prompt, uses_cache};
 use crate::refusal::Refusal;
 use crate::response_ids::Conversation;
 use crate::telemetry::Observer;
@@ -72,6 +72,8 @@ pub(crate) struct Attempt<'a> {
     /// Only the provider knows the size of the input.
     pub(crate) has_opaque_input: bool,
     pub(crate) prompt: Option<Prompt>,
+    /// How much of the prompt was lately sent to the target; `None` unless its cache is used.
+    pub(crate) repeated_permille: Option<u64>,
     pub(crate) limits: HeldLimits,
     /// The provider has rejected the limit that the gateway added, and got the request without it.
     pub(crate) is_limit_dropped: AtomicBool,
@@ -162,6 +164,7 @@ impl Exchange {
             has_begun: AtomicBool::new(false),
             secrets: OnceLock::new(),
             prompt: prompt.map(|prompt| prompt.masked_by(masked_bytes)),
+            repeated_permille: uses_cache(target, &request).then(|| self.repeated_permille(target, &request)),
             limits,
             is_limit_dropped: AtomicBool::new(false),
             output_max: if output_max > 0 { output_max } else { u64::MAX }.saturating_mul(demand.choices),

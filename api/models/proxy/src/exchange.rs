@@ -39,6 +39,7 @@ pub(crate) struct Exchange {
     traceparent: Option<String>,
     /// Those of the request, once it is parsed.
     pub(crate) prefixes: Vec<Prefix>,
+    pub(crate) prompt_blocks: Vec<u64>,
     /// The request has several targets.
     pub(crate) is_pooled: bool,
     pub(crate) client_gone: CancellationToken,
@@ -74,6 +75,7 @@ impl Exchange {
                 .map(str::to_owned),
             is_codex: crate::codex::is_client(&head.headers),
             prefixes: Vec::new(),
+            prompt_blocks: Vec::new(),
             is_pooled: false,
             client_gone: CancellationToken::new(),
         }
@@ -81,8 +83,8 @@ impl Exchange {
 
     /// Runs the request in a task that outlives its client, so that it is always settled. INVARIANT: P1
     pub(crate) async fn start(mut self, body: Bytes) -> Result<Response, Refusal> {
-        let (prefixes, request, digest) = self.parse(body).await?;
-        self.prefixes = prefixes;
+        let (prefixes, blocks, request, digest) = self.parse(body).await?;
+        (self.prefixes, self.prompt_blocks) = (prefixes, blocks);
         let mut targets = self.targets(&request).await?;
         self.is_pooled = targets.len() > 1;
         if self.is_pooled {
@@ -100,11 +102,11 @@ impl Exchange {
         response
     }
 
-    async fn parse(&self, body: Bytes) -> Result<(Vec<Prefix>, ModelRequest, Digest), Refusal> {
+    async fn parse(&self, body: Bytes) -> Result<(Vec<Prefix>, Vec<u64>, ModelRequest, Digest), Refusal> {
         let (endpoint, is_small) = (self.endpoint, body.len() <= INLINE_BYTES_MAX);
         let parse = move || {
             ModelRequest::parse(endpoint, body.clone())
-                .map(|request| (request.prefixes(), request, Sha3::digest(&*body)))
+                .map(|request| (request.prefixes(), request.prompt_blocks(), request, Sha3::digest(&*body)))
         };
         let parsed = if is_small {
             parse()

@@ -30,6 +30,7 @@ mod proxy;
 mod refusal;
 mod relay;
 mod response_ids;
+mod sent_prompts;
 mod telemetry;
 mod transport;
 mod watch;

@@ -100,7 +100,8 @@ impl Attempt<'_> {
 
     /// Returns what to charge for an answer that has ended by itself.
     pub(crate) fn used(&self, usage: &TokenUsage) -> ReportedUsage {
-        ReportedUsage { prompt: self.prompt.and_then(|prompt| prompt.size(usage)), ..self.reported(usage) }
+        let prompt = self.prompt.and_then(|prompt| prompt.size(usage, self.repeated_permille.is_some()));
+        ReportedUsage { prompt, ..self.reported(usage) }
     }
 
     /// Returns what to charge for an answer that may not be complete. `generated` estimates its output.
@@ -111,8 +112,12 @@ impl Attempt<'_> {
             return self.used(&usage);
         }
         usage.output += generated.min(self.output_max).saturating_sub(usage.output_total());
-        if let Some(prompt) = self.prompt.filter(|_| !reader.knows_input()) {
-            let cached = prompt.cached_tokens.saturating_sub(usage.cache_read).min(usage.uncached_input);
+        if !reader.knows_input() {
+            // The bytes say nothing about what the provider adds.
+            let permille = self.repeated_permille.filter(|_| !self.has_opaque_input).unwrap_or(0);
+            let repeated = usage.input_total().saturating_mul(permille) / 1_000;
+            let expected = self.prompt.map_or(0, |prompt| prompt.cached_tokens).max(repeated);
+            let cached = expected.saturating_sub(usage.cache_read).min(usage.uncached_input);
             (usage.uncached_input, usage.cache_read) =
                 (usage.uncached_input - cached, usage.cache_read + cached);
         }

@@ -9,14 +9,14 @@ use only1mcp_domain::decide::ModelTarget;
 use only1mcp_domain::hash::sha256;
 use only1mcp_domain::ids::PromptId;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_model_wire::{ModelRequest, Prefix, TokenUsage};
+use only1mcp_model_wire::{CacheWrite, Dialect, ModelRequest, Prefix, TokenUsage};
 
 use crate::exchange::Exchange;
 use crate::response_ids::binding;
 
 const PURPOSE: &str = "only1mcp prompt size 1";
 /// The shortest time for which providers keep a cached prompt.
-const CACHE_MS: u64 = 300_000;
+pub(crate) const CACHE_MS: u64 = 300_000;
 /// The longest such time. A conversation that has paused for longer may move to another target.
 const AFFINITY_MS: u64 = 3_600_000;
 /// The messages that may have been added since a conversation's last request.
@@ -54,9 +54,9 @@ impl Prompt {
     }
 
     /// Returns what later requests may rely on.
-    pub(crate) fn size(self, usage: &TokenUsage) -> Option<PromptSize> {
+    pub(crate) fn size(self, usage: &TokenUsage, uses_cache: bool) -> Option<PromptSize> {
         let tokens = usage.input_total().saturating_add(self.masked_bytes);
-        let is_cached = usage.input_total() > usage.uncached_input;
+        let is_cached = uses_cache || usage.input_total() > usage.uncached_input;
         let cached_until = self.sent_at.plus_ms(if is_cached && !self.is_session { CACHE_MS } else { 0 });
         (!usage.estimated && usage.input_total() > 0).then_some(PromptSize {
             id: self.id,
@@ -66,7 +66,22 @@ impl Prompt {
     }
 }
 
+/// Whether the provider caches the prompt and charges less for it, even if the answer reports neither a hit nor a write.
+pub(crate) fn uses_cache(target: &ModelTarget, request: &ModelRequest) -> bool {
+    let is_hosted =
+        target.upstream.model_provider().is_some_and(|provider| !provider.preset.is_self_hosted());
+    let is_enabled = request.endpoint.dialect() == Dialect::OpenAi || request.cache_write != CacheWrite::None;
+    is_hosted && is_enabled && request.endpoint.generates()
+}
+
 impl Exchange {
+    /// Remembers the prompt as sent. Returns the thousandths of the request that the target has lately had.
+    pub(crate) fn repeated_permille(&self, target: &ModelTarget, request: &ModelRequest) -> u64 {
+        let now_ms = self.service.gateway.cluster().now_ms();
+        let blocks = self.service.sent_prompts.add(target, &self.prompt_blocks, now_ms);
+        (blocks * ModelRequest::PROMPT_BLOCK_BYTES) as u64 * 1_000 / request.body().len().max(1) as u64
+    }
+
     /// Tells `request` what is counted of it. Returns `None` if its own count would be of no use.
     pub(crate) fn find_counted_prefix(
         &self,

@@ -22,6 +22,7 @@ use crate::exchange::{Admitter, Exchange};
 use crate::headers::{ANTHROPIC_VERSION, CODE};
 use crate::ports::{Freshness, ModelDirectory, Transport};
 use crate::refusal::Refusal;
+use crate::sent_prompts::SentPrompts;
 use crate::shares::Shares;
 use crate::transport::HttpTransport;
 
@@ -45,6 +46,7 @@ pub(crate) struct Service {
     pub(crate) answers: BodyMemory,
     /// Calls in flight, by provider.
     pub(crate) in_flight: Arc<Shares>,
+    pub(crate) sent_prompts: SentPrompts,
 }
 
 #[derive(Clone, Copy)]
@@ -77,6 +79,7 @@ impl ModelProxy {
             requests: BodyMemory::default(),
             answers: BodyMemory::default(),
             in_flight: Arc::default(),
+            sent_prompts: SentPrompts::default(),
         }))
     }
 

@@ -1,6 +1,8 @@
 //! Identifies the beginnings of a conversation. An agent sends all of it again with each turn, so the input that the
 //! provider has counted for one request bounds most of the next.
 
+use std::hash::{DefaultHasher, Hasher as _};
+
 use aws_lc_rs::digest::{Context, SHA256};
 
 use super::ModelRequest;
@@ -36,6 +38,26 @@ pub struct Prefix {
 }
 
 impl ModelRequest {
+    pub const PROMPT_BLOCK_BYTES: usize = 2 << 10;
+
+    /// Returns a hash of the prompt up to the end of each block, in the order in which providers cache it. They are for
+    /// estimates only.
+    pub fn prompt_blocks(&self) -> Vec<u64> {
+        let (mut hash, mut blocks) = (DefaultHasher::new(), Vec::new());
+        if self.body.len() < BODY_BYTES_MIN {
+            return blocks;
+        }
+        let parts = Value::root(&self.body).pick(["tools", "system", "instructions", "messages", "input"]);
+        for block in parts.into_iter().flatten().flat_map(|part| part.raw().chunks(Self::PROMPT_BLOCK_BYTES))
+        {
+            hash.write(block);
+            if block.len() == Self::PROMPT_BLOCK_BYTES {
+                blocks.push(hash.finish());
+            }
+        }
+        blocks
+    }
+
     /// Returns the latest prefixes, longest first. The first is the whole prompt. There are none if equal text can mean
     /// different input.
     pub fn prefixes(&self) -> Vec<Prefix> {

@@ -75,6 +75,21 @@ for (const [messages, least] of [[[...later, ...next.slice(1)], 6_000], [[...fir
   assert(estimated && micros >= least && micros < least + 500, `a stopped turn cost ${micros}`);
 }
 
+// A hosted provider caches what it was sent, whether or not it has reported a hit: whole turns on any node, and any beginning.
+const system = { role: 'system', content: 'rule '.repeat(40_000) }, turn1 = [system, { role: 'user', content: 'one' }];
+script.push(answers(200, { usage: { prompt_tokens: 50_000, completion_tokens: 1 } }));
+await ok(chat({ model: 'c/m', messages: turn1, max_tokens: 100 }));
+for (const [messages, node, isCached] of [
+  [[...turn1, ...next.slice(1)], 2, true],
+  [[system, { role: 'user', content: 'two' }], 1, true],
+  [[{ ...system, content: `new ${system.content}` }], 1, false],
+]) {
+  const stopped = await open({ model: 'c/m', messages, max_tokens: 100 }, { node });
+  stopped.abort();
+  const { micros } = await costOf(stopped);
+  assert(isCached ? micros >= 5_000 && micros < 10_000 : micros > 45_000, `a stopped call cost ${micros}`);
+}
+
 const refusal = (category) => ({ type: 'message', content: [], stop_reason: 'refusal', stop_details: { category }, usage: { input_tokens: 10, output_tokens: 0 } });
 for (const [category, micros] of [['bio', 10], ['cyber', 0]]) {
   script.push(answers(200, refusal(category)));
