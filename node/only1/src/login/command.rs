@@ -10,8 +10,8 @@ use crate::{Address, Failure, Gateway, Options, enclosing_run, value_of};
 
 #[derive(Args, Debug)]
 pub struct LoginArgs {
-    /// The address that your administrator gave you, such as https://mcp.example.com/t/acme. By default that of your
-    /// latest login.
+    /// The address that your administrator gave you, such as `https://mcp.example.com/t/acme`. By default that of
+    /// your latest login.
     address: Option<Address>,
     /// Confirm a code in a browser on any machine. Over SSH and without a display, `only1` does this by itself.
     #[arg(long)]

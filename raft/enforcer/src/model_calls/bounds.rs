@@ -114,9 +114,7 @@ impl RequestBounds {
             output,
             output_min: demand.output_limit_min.max(USEFUL_OUTPUT_TOKENS).min(output),
             output_unchanged: demand.output_limit.unwrap_or(if is_enforced { models_own } else { u64::MAX }),
-            output_lowered_max: demand
-                .output_limit
-                .unwrap_or(room.min(output_max.unwrap_or(SHARED_OUTPUT_TOKENS))),
+            output_lowered_max: demand.output_limit.unwrap_or(room),
         }
     }
 }

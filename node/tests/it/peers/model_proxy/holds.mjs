@@ -29,9 +29,10 @@ await ok(chat({ model: 'b/m' }));
 assert.equal(sentLimit(), 2_000);
 
 // A model that rejects the added limit has a lower one of its own.
-script.push(answers(400, { error: { message: 'max_tokens is too large: 32768. This model supports at most 16384 completion tokens' } }));
+script.push(answers(400, { error: { message: 'max_tokens is too large. This model supports at most 16384 completion tokens' } }));
 assert.equal((await ok(chat({ model: 'd/m' }))).headers.get('x-only1mcp-output-limit'), null);
-assert.deepEqual(seen.slice(-2).map(sentLimit), [32_768, undefined]);
+const [added, resent] = seen.slice(-2).map(sentLimit);
+assert(added > 90_000 && resent === undefined, `sent ${added}, then ${resent}`);
 script.push(answers(400, { error: { message: 'max_tokens is not supported' } }));
 assert.equal((await chat({ model: 'd/m' })).status, 400);
 

@@ -67,11 +67,11 @@ async fn limit_is_added_only_if_the_budget_cannot_pay_for_the_models_maximum() {
         (960_300, 400_000, 64_000, 100, limits(64_000, false)),
         (960_299, 400_000, 64_000, 100, limits(60_798, true)),
         (491_820, 400_000, 64_000, 100, limits(32_768, true)),
-        // The window stands in for an unknown maximum, and few models accept a high limit.
+        // The window stands in for an unknown maximum.
         (1_500_300, 100_000, 0, 100, limits(100_000, false)),
-        (1_500_299, 100_000, 0, 100, limits(32_768, true)),
+        (1_500_299, 100_000, 0, 100, limits(94_998, true)),
         (6_000_300, 0, 0, 100, limits(400_000, false)),
-        (6_000_299, 0, 0, 100, limits(32_768, true)),
+        (6_000_299, 0, 0, 100, limits(379_998, true)),
         // An added limit fits the window beside the prompt.
         (144_000, 8_000, 8_000, 24_000, limits(8_000, false)),
         (143_999, 8_000, 8_000, 24_000, limits(1_000, true)),
