@@ -89,7 +89,12 @@ async fn extended_statement_is_the_same_everywhere_and_outlives_its_records() {
 
     crate::clocks::confirm(&cluster).await;
     cluster.ctl_text("audit retention set costs=90 --allow-shorter-retention").await;
-    cluster.ctl_text("audit retention run").await;
+    eventually("the leader closes the next month, which releases the records", async || {
+        cluster.ctl_text("audit retention run").await;
+        cluster.ctl(1, &["cost", "report", "--period", &month, "--tenant", "acme"]).await["total"]["records"]
+            == 0
+    })
+    .await;
     cluster.ctl_text("subject erase admin --tenant acme").await;
     let (backup, config) = (path(&cluster, "backup"), path(&cluster, "node-1.yaml"));
     cluster.ctl(1, &["backup", "create", "--to", &backup, "--keys", &config]).await;

@@ -49,7 +49,7 @@ await follow('Next');
 await main.getByText('3 records · $0.75 on this page').waitFor();
 amounts.push(...await main.locator('td data').allInnerTexts());
 assert.deepEqual(amounts, Array(CALLS).fill('$0.25'));
-assert.equal((await download(main.getByRole('link', { name: 'Download CSV' }))).match(/,0\.25,no,.*,no,reported,,finance-fay\/run-1,,,,,[^,]+Z,,\n/g).length, CALLS);
+assert.equal((await download(main.getByRole('link', { name: 'Download CSV' }))).match(/,0\.25,no,.*,no,reported,,finance-fay\/run-1,,,,,[^,]+Z,,,[^,]*\n/g).length, CALLS);
 await main.locator('td a').first().click();
 await page.getByRole('dialog', { name: 'Details' }).getByText('demo__echo').first().waitFor();
 await page.keyboard.press('Escape');
